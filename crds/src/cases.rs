@@ -2,6 +2,10 @@
 //! CEL rules, and the end-to-end tests against a real API server.
 
 pub mod extreme;
+mod full_spec;
+
+#[doc(hidden)]
+pub use full_spec::{full_spec, leaves, lost_outside_of_corosync};
 
 use std::fmt::Display;
 

@@ -22,6 +22,8 @@ pub mod outside_copy;
 pub mod problem;
 pub mod reference;
 pub mod restore_detection;
+#[doc(hidden)]
+pub mod spec;
 mod transfer_type;
 pub mod trials;
 pub mod yaml;

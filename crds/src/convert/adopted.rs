@@ -6,18 +6,12 @@
 use std::fmt;
 
 use kube::CustomResourceExt as _;
-use pvecm_core::conf::{self, LoggingOptions, TotemOptions};
-use pvecm_core::pve::datacenter::Traffic;
-use pvecm_core::situation::desired::{DesiredCluster, DesiredLink, DesiredNode};
-use pvecm_core::situation::qdevice::{DesiredDevice, DeviceWish, Voter};
+use pvecm_core::situation::desired::DesiredCluster;
 use serde_json::Value;
 
 use super::ConvertError;
-use crate::cluster::{
-    Compression, Crypto, DeletionPolicy, Device, DeviceType, Link, LinkAddress, Logging, Node,
-    PveCluster, PveClusterSpec, Quorum, Rollout, SyslogPriority, Totem,
-};
-use crate::reference::{HostRef, SecretRef};
+use crate::cluster::PveCluster;
+use crate::spec::describe;
 
 /// A number from corosync.conf that is outside the spec's bounds.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,29 +34,7 @@ pub fn adopted(
     name: &str,
     desired: &DesiredCluster,
 ) -> Result<(PveCluster, Vec<LeftOut>), ConvertError> {
-    let transfer =
-        |traffic| desired.datacenter.get(&traffic).copied().map(super::migration::adopted);
-    let spec = PveClusterSpec {
-        notifications: None,
-        file_history: None,
-        outside_copy: None,
-        networks: Vec::new(),
-        management: None,
-        repairs: None,
-        accepted_risks: Vec::new(),
-        accepted_problems: Vec::new(),
-        accepted_uses: Vec::new(),
-        cluster_name: Some(desired.name.to_string()).filter(|real| real != name),
-        nodes: desired.nodes.iter().map(node).collect(),
-        links: desired.links.iter().map(link).collect(),
-        totem: Some(totem(&desired.totem)).filter(|totem| *totem != Totem::default()),
-        logging: Some(logging(desired.logging)).filter(|logging| *logging != Logging::default()),
-        quorum: desired.device.as_ref().map(|wish| Quorum { device: Some(device(wish)) }),
-        migration: transfer(Traffic::Migration),
-        replication: transfer(Traffic::Replication),
-        rollout: Rollout::default(),
-        deletion_policy: DeletionPolicy::default(),
-    };
+    let spec = describe::spec_of(name, desired);
     let not_written = |_| ConvertError::Number("spec");
     let mut value = serde_json::to_value(&spec).map_err(not_written)?;
     let schema = serde_json::to_value(PveCluster::crd()).map_err(not_written)?;
@@ -100,123 +72,4 @@ fn is_within(value: &Value, schema: &Value) -> bool {
     let Some(number) = value.as_f64() else { return true };
     schema["minimum"].as_f64().is_none_or(|least| number >= least)
         && schema["maximum"].as_f64().is_none_or(|most| number <= most)
-}
-
-/// Saturates, because a value above `i32::MAX` is above every bound too.
-fn number<T: TryInto<i32>>(value: T) -> i32 {
-    value.try_into().unwrap_or(i32::MAX)
-}
-
-fn node(node: &DesiredNode) -> Node {
-    let DesiredNode { name, host, node_id, votes, addresses } = node;
-    let by_name = name.as_str().to_ascii_lowercase() == host.as_str();
-    let address = |(link, address): (&pvecm_core::ids::LinkNumber, &String)| LinkAddress {
-        link: number(u32::from(*link)),
-        address: address.clone(),
-    };
-    Node {
-        name: name.to_string(),
-        management_address: None,
-        interfaces: Vec::new(),
-        previous_name: None,
-        host_ref: (!by_name).then(|| HostRef { name: host.to_string() }),
-        node_id: node_id.map(|id| number(u32::from(id))),
-        votes: votes.map(number),
-        addresses: addresses.iter().map(address).collect(),
-    }
-}
-
-fn link(link: &DesiredLink) -> Link {
-    let DesiredLink { number: link, network, options, limits: _ } = link;
-    Link {
-        number: number(u32::from(*link)),
-        network: network.map(|network| network.to_string()),
-        priority: options.priority.map(number),
-        ping_interval_millis: options.ping_interval_millis.map(number),
-        ping_timeout_millis: options.ping_timeout_millis.map(number),
-        ping_precision: options.ping_precision.map(number),
-        pong_count: options.pong_count.map(number),
-        port: options.port.map(number),
-        limits: None,
-    }
-}
-
-fn device(wish: &DeviceWish) -> Device {
-    let none = Device {
-        kind: DeviceType::None,
-        host_ref: None,
-        address: None,
-        certificates_secret_ref: None,
-        algorithm: None,
-        certificate_generation: None,
-    };
-    let DeviceWish::Present(DesiredDevice { voter, algorithm, generation }) = wish else {
-        return none;
-    };
-    let common = Device {
-        algorithm: Some((*algorithm).into()),
-        certificate_generation: (*generation > 0).then(|| number(*generation)),
-        ..none
-    };
-    match voter {
-        Voter::Managed { witness, address } => Device {
-            kind: DeviceType::Managed,
-            host_ref: Some(HostRef { name: witness.to_string() }),
-            address: address.map(|address| address.to_string()),
-            ..common
-        },
-        Voter::External { address, secret } => Device {
-            kind: DeviceType::External,
-            address: Some(address.to_string()),
-            certificates_secret_ref: Some(SecretRef { name: secret.clone() }),
-            ..common
-        },
-    }
-}
-
-fn totem(options: &TotemOptions) -> Totem {
-    let crypto = options.cipher.zip(options.hash);
-    let crypto = crypto.map(|(cipher, hash)| Crypto { cipher: cipher.into(), hash: hash.into() });
-    Totem {
-        transport: options.transport.map(Into::into),
-        token_millis: options.token_millis.map(number),
-        token_coefficient_millis: options.token_coefficient_millis.map(number),
-        consensus_millis: options.consensus_millis.map(number),
-        link_mode: options.link_mode.map(Into::into),
-        ip_version: options.ip_version.map(Into::into),
-        mtu_bytes: options.mtu_bytes.map(number),
-        crypto,
-        compression: options.compression.map(|model| Compression {
-            model: model.into(),
-            threshold_bytes: options.compression_threshold_bytes.map(number),
-            level: options.compression_level,
-        }),
-        key_generation: None,
-        obsolete_keys: None,
-    }
-}
-
-pub(super) fn logging(options: LoggingOptions) -> Logging {
-    let LoggingOptions { debug, syslog_priority, to_syslog } = options;
-    Logging {
-        debug: debug.map(Into::into),
-        to_syslog: to_syslog.map(|switch| match switch {
-            conf::Switch::Yes | conf::Switch::On => true,
-            conf::Switch::No | conf::Switch::Off => false,
-        }),
-        syslog_priority: syslog_priority.map(priority),
-    }
-}
-
-const fn priority(priority: conf::Priority) -> SyslogPriority {
-    match priority {
-        conf::Priority::Emerg => SyslogPriority::Emerg,
-        conf::Priority::Alert => SyslogPriority::Alert,
-        conf::Priority::Crit => SyslogPriority::Crit,
-        conf::Priority::Err | conf::Priority::Error => SyslogPriority::Err,
-        conf::Priority::Warning => SyslogPriority::Warning,
-        conf::Priority::Notice => SyslogPriority::Notice,
-        conf::Priority::Info => SyslogPriority::Info,
-        conf::Priority::Debug => SyslogPriority::Debug,
-    }
 }

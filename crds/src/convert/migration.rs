@@ -1,12 +1,10 @@
 //! Converts the lines of datacenter.cfg between their API types and their core types.
 
-use pvecm_core::pve::datacenter::{
-    self as core, DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish,
-};
+use pvecm_core::pve::datacenter::{self as core, DatacenterView, DatacenterWrite, Lines, Traffic};
 
 use super::{ConvertError, id};
 use crate::change::DatacenterLine;
-use crate::cluster::{Transfer, TransferType, UnencryptedTraffic};
+use crate::cluster::TransferType;
 use crate::host::{HostDatacenter, HostTransfer};
 
 impl From<core::TransferType> for TransferType {
@@ -14,26 +12,6 @@ impl From<core::TransferType> for TransferType {
         match kind {
             core::TransferType::Secure => Self::Secure,
             core::TransferType::Insecure => Self::Insecure,
-        }
-    }
-}
-
-/// Converts a line of an existing cluster's datacenter.cfg to its spec form.
-pub(super) fn adopted(desired: TransferWish) -> Transfer {
-    let line = |kind: core::TransferType, network| Transfer {
-        kind: kind.into(),
-        network,
-        unencrypted_traffic: (kind == core::TransferType::Insecure)
-            .then_some(UnencryptedTraffic::Accepted),
-    };
-    match desired {
-        TransferWish::NoLine => {
-            Transfer { kind: TransferType::Default, network: None, unencrypted_traffic: None }
-        }
-        TransferWish::Type(kind) => line(kind, None),
-        TransferWish::Line(core::Transfer { kind, network }) => {
-            let none = || Transfer::NO_NETWORK.to_owned();
-            line(kind, Some(network.map_or_else(none, |network| network.to_string())))
         }
     }
 }

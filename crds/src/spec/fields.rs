@@ -1,15 +1,16 @@
-//! The settings that stay on the hosts when they leave the spec, and how each is reset.
+//! One row for each field of the spec: where its value lives, its default, and how it is reset.
 //!
-//! A setting is named by its path, with the keys of lists in brackets: `spec.links[1].priority`.
+//! A field is named by its path, with the keys of lists in brackets: `spec.links[1].priority`.
 
 use pvecm_core::conf::UnsetKey;
 use pvecm_core::ids::LinkNumber;
 
+use self::Home::{Corosync, Datacenter, Hosts, Nodelist, Policy, Request, SpecFirst};
 use crate::cluster::{Cipher, Crypto};
 
 /// How a setting gets its earlier value back.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Reset {
+pub(crate) enum Reset {
     /// The operator plans as if the spec stated that value. corosync cannot drop these keys at a
     /// reload, or the spec has a word for "not set".
     Value,
@@ -21,58 +22,193 @@ pub(super) enum Reset {
     Manual,
 }
 
-pub(super) const LINK: &str = "spec.links[]";
-pub(super) const NETWORK: &str = "spec.networks[]";
-pub(super) const DEVICE: &str = "spec.quorum.device";
+/// Where the value of a field lives.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Home {
+    /// A setting in corosync.conf.
+    Corosync,
+    /// Who the nodes of corosync.conf are, and their addresses. A spec can say that in several ways.
+    Nodelist,
+    /// corosync.conf has it, but the spec knows it better: the file does not say whose witness votes.
+    SpecFirst,
+    /// A line of datacenter.cfg.
+    Datacenter,
+    /// The own files of the hosts.
+    Hosts,
+    /// Only the spec has it.
+    Policy,
+    /// A request about one moment of one cluster.
+    Request,
+}
 
-const SETTINGS: [(&str, Reset); 34] = [
-    ("spec.totem.tokenMillis", Reset::ValueOrKey(UnsetKey::Token)),
-    ("spec.totem.tokenCoefficientMillis", Reset::ValueOrKey(UnsetKey::TokenCoefficient)),
-    ("spec.totem.consensusMillis", Reset::ValueOrKey(UnsetKey::Consensus)),
-    ("spec.totem.mtuBytes", Reset::ValueOrKey(UnsetKey::Totem("knet_mtu"))),
-    ("spec.totem.compression.model", Reset::Value),
-    (
+/// What the hosts use while they have no value for a setting.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Unset {
+    /// This default of corosync.
+    Default(&'static str),
+    /// corosync derives the value from the token timeout. No spec can say that, so only `Revert`
+    /// leads back, by removing the key.
+    Derived,
+    /// The hosts always report a value.
+    Never,
+}
+
+/// A row of the table.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Field {
+    pub path: &'static str,
+    pub home: Home,
+    pub unset: Unset,
+    /// `None` if nothing stays on the hosts when the field leaves the spec, or if it is part of a
+    /// setting that has its own row.
+    pub reset: Option<Reset>,
+}
+
+const fn plain(path: &'static str, home: Home) -> Field {
+    Field { path, home, unset: Unset::Never, reset: None }
+}
+
+const fn setting(path: &'static str, home: Home, reset: Reset) -> Field {
+    Field { path, home, unset: Unset::Never, reset: Some(reset) }
+}
+
+/// A setting that corosync.conf may lack.
+const fn key(path: &'static str, unset: Unset, key: UnsetKey) -> Field {
+    Field { path, home: Corosync, unset, reset: Some(Reset::ValueOrKey(key)) }
+}
+
+const fn link_key(path: &'static str, unset: Unset, key: &'static str) -> Field {
+    Field { path, home: Corosync, unset, reset: Some(Reset::ValueOrLinkKey(key)) }
+}
+
+pub(crate) const LINK: &str = "spec.links[]";
+pub(crate) const NETWORK: &str = "spec.networks[]";
+pub(crate) const DEVICE: &str = "spec.quorum.device";
+
+pub(super) const FIELDS: &[Field] = &[
+    plain("spec.clusterName", SpecFirst),
+    plain("spec.nodes[].name", Nodelist),
+    plain("spec.nodes[].hostRef.name", Nodelist),
+    plain("spec.nodes[].nodeId", Nodelist),
+    setting("spec.nodes[].votes", Corosync, Reset::Value),
+    plain("spec.nodes[].addresses[].link", Nodelist),
+    setting("spec.nodes[].addresses[].address", Nodelist, Reset::Manual),
+    setting("spec.nodes[].managementAddress", Hosts, Reset::Manual),
+    plain("spec.nodes[].interfaces[].network", Hosts),
+    plain("spec.nodes[].interfaces[].name", Hosts),
+    plain("spec.nodes[].interfaces[].address", Hosts),
+    plain("spec.nodes[].previousName", Request),
+    setting(LINK, Nodelist, Reset::Manual),
+    plain("spec.links[].number", Nodelist),
+    setting("spec.links[].network", Nodelist, Reset::Manual),
+    link_key("spec.links[].priority", Unset::Default("1"), "knet_link_priority"),
+    link_key("spec.links[].pingIntervalMillis", Unset::Derived, "knet_ping_interval"),
+    link_key("spec.links[].pingTimeoutMillis", Unset::Derived, "knet_ping_timeout"),
+    link_key("spec.links[].pingPrecision", Unset::Default("2048"), "knet_ping_precision"),
+    link_key("spec.links[].pongCount", Unset::Default("2"), "knet_pong_count"),
+    setting("spec.links[].port", Corosync, Reset::Value),
+    plain("spec.links[].limits.roundTripMillis", Policy),
+    plain("spec.links[].limits.lossPercent", Policy),
+    setting(NETWORK, Hosts, Reset::Manual),
+    plain("spec.networks[].network", Hosts),
+    plain("spec.networks[].interface", Hosts),
+    setting("spec.networks[].mtuBytes", Hosts, Reset::Manual),
+    setting("spec.management.network", Hosts, Reset::Manual),
+    setting("spec.management.gateway", Hosts, Reset::Manual),
+    key("spec.totem.tokenMillis", Unset::Default("3000"), UnsetKey::Token),
+    key("spec.totem.tokenCoefficientMillis", Unset::Default("650"), UnsetKey::TokenCoefficient),
+    key("spec.totem.consensusMillis", Unset::Derived, UnsetKey::Consensus),
+    key("spec.totem.mtuBytes", Unset::Default("0"), UnsetKey::Totem("knet_mtu")),
+    setting("spec.totem.compression.model", Corosync, Reset::Value),
+    key(
         "spec.totem.compression.thresholdBytes",
-        Reset::ValueOrKey(UnsetKey::Totem("knet_compression_threshold")),
+        Unset::Default("100"),
+        UnsetKey::Totem("knet_compression_threshold"),
     ),
-    ("spec.totem.compression.level", Reset::ValueOrKey(UnsetKey::Totem("knet_compression_level"))),
-    ("spec.totem.transport", Reset::Value),
-    ("spec.totem.linkMode", Reset::Value),
-    ("spec.totem.ipVersion", Reset::Value),
-    ("spec.totem.crypto", Reset::Value),
-    ("spec.logging.debug", Reset::ValueOrKey(UnsetKey::Logging("debug"))),
-    ("spec.logging.toSyslog", Reset::ValueOrKey(UnsetKey::Logging("to_syslog"))),
-    ("spec.logging.syslogPriority", Reset::ValueOrKey(UnsetKey::Logging("syslog_priority"))),
-    ("spec.links[].priority", Reset::ValueOrLinkKey("knet_link_priority")),
-    ("spec.links[].pingIntervalMillis", Reset::ValueOrLinkKey("knet_ping_interval")),
-    ("spec.links[].pingTimeoutMillis", Reset::ValueOrLinkKey("knet_ping_timeout")),
-    ("spec.links[].pingPrecision", Reset::ValueOrLinkKey("knet_ping_precision")),
-    ("spec.links[].pongCount", Reset::ValueOrLinkKey("knet_pong_count")),
-    ("spec.links[].port", Reset::Value),
-    ("spec.nodes[].votes", Reset::Value),
-    ("spec.migration.type", Reset::Value),
-    ("spec.migration.network", Reset::Value),
-    ("spec.replication.type", Reset::Value),
-    ("spec.replication.network", Reset::Value),
-    (DEVICE, Reset::Value),
-    (LINK, Reset::Manual),
-    ("spec.links[].network", Reset::Manual),
-    ("spec.nodes[].addresses[].address", Reset::Manual),
-    ("spec.nodes[].managementAddress", Reset::Manual),
-    ("spec.management.network", Reset::Manual),
-    ("spec.management.gateway", Reset::Manual),
-    (NETWORK, Reset::Manual),
-    ("spec.networks[].mtuBytes", Reset::Manual),
+    key(
+        "spec.totem.compression.level",
+        Unset::Default("0"),
+        UnsetKey::Totem("knet_compression_level"),
+    ),
+    setting("spec.totem.transport", Corosync, Reset::Value),
+    setting("spec.totem.linkMode", Corosync, Reset::Value),
+    setting("spec.totem.ipVersion", Corosync, Reset::Value),
+    setting("spec.totem.crypto", Corosync, Reset::Value),
+    plain("spec.totem.crypto.cipher", Corosync),
+    plain("spec.totem.crypto.hash", Corosync),
+    plain("spec.totem.keyGeneration", Request),
+    plain("spec.totem.obsoleteKeys", Policy),
+    key("spec.logging.debug", Unset::Default("Disabled"), UnsetKey::Logging("debug")),
+    key("spec.logging.toSyslog", Unset::Default("true"), UnsetKey::Logging("to_syslog")),
+    key(
+        "spec.logging.syslogPriority",
+        Unset::Default("Info"),
+        UnsetKey::Logging("syslog_priority"),
+    ),
+    setting(DEVICE, SpecFirst, Reset::Value),
+    plain("spec.quorum.device.type", SpecFirst),
+    plain("spec.quorum.device.hostRef.name", SpecFirst),
+    plain("spec.quorum.device.address", SpecFirst),
+    plain("spec.quorum.device.certificatesSecretRef.name", SpecFirst),
+    plain("spec.quorum.device.algorithm", SpecFirst),
+    plain("spec.quorum.device.certificateGeneration", Request),
+    setting("spec.migration.type", Datacenter, Reset::Value),
+    setting("spec.migration.network", Datacenter, Reset::Value),
+    plain("spec.migration.unencryptedTraffic", Datacenter),
+    setting("spec.replication.type", Datacenter, Reset::Value),
+    setting("spec.replication.network", Datacenter, Reset::Value),
+    plain("spec.replication.unencryptedTraffic", Datacenter),
+    plain("spec.rollout.approval", Policy),
+    plain("spec.rollout.maxRisk", Policy),
+    plain("spec.rollout.highAvailability", Policy),
+    plain("spec.rollout.confirmTimeoutSeconds", Policy),
+    plain("spec.rollout.drift", Policy),
+    plain("spec.rollout.removal", Policy),
+    plain("spec.rollout.removedSettings", Policy),
+    plain("spec.rollout.paused", Request),
+    plain("spec.deletionPolicy", Policy),
+    plain("spec.notifications.enabled", Policy),
+    plain("spec.notifications.delaySeconds", Policy),
+    plain("spec.repairs.enabled", Policy),
+    plain("spec.repairs.chosenConfig", Request),
+    plain("spec.repairs.keepLost", Request),
+    plain("spec.repairs.keepCurrent", Request),
+    plain("spec.repairs.restoreGuests", Request),
+    plain("spec.acceptedRisks", Policy),
+    plain("spec.acceptedProblems[].code", Policy),
+    plain("spec.acceptedProblems[].node", Policy),
+    plain("spec.acceptedProblems[].at", Policy),
+    plain("spec.acceptedUses", Request),
+    plain("spec.fileHistory.enabled", Policy),
+    plain("spec.fileHistory.maxAgeDays", Policy),
+    plain("spec.fileHistory.maxSizeMiB", Policy),
+    plain("spec.outsideCopy.storage", Policy),
+    plain("spec.outsideCopy.recipient", Policy),
+    plain("spec.outsideCopy.keepDaily", Policy),
 ];
 
-/// How a field is reset. `None` if it is no such setting.
-pub(super) fn reset_of(field: &str) -> Option<Reset> {
+/// The row of a field.
+pub(crate) fn row(field: &str) -> Option<&'static Field> {
     let shape = shape(field);
-    SETTINGS.iter().find(|(known, _)| *known == shape).map(|(_, reset)| *reset)
+    FIELDS.iter().find(|row| row.path == shape)
+}
+
+/// The homes of all fields in a section or a list.
+pub(super) fn homes_in(section: &str) -> impl Iterator<Item = Home> {
+    let is_inside = move |row: &&Field| {
+        let rest = row.path.strip_prefix(section);
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+    };
+    FIELDS.iter().filter(is_inside).map(|row| row.home)
+}
+
+/// How a field is reset. `None` if it is no setting that stays on the hosts.
+pub(crate) fn reset_of(field: &str) -> Option<Reset> {
+    row(field)?.reset
 }
 
 /// The key to remove from corosync.conf if this setting is to be unset.
-pub(super) fn unset_key(field: &str) -> Option<UnsetKey> {
+pub(crate) fn unset_key(field: &str) -> Option<UnsetKey> {
     match reset_of(field)? {
         Reset::ValueOrKey(key) => Some(key),
         Reset::ValueOrLinkKey(name) => {
@@ -84,17 +220,17 @@ pub(super) fn unset_key(field: &str) -> Option<UnsetKey> {
 }
 
 /// A path without the keys of its lists.
-pub(super) fn shape(field: &str) -> String {
+pub(crate) fn shape(field: &str) -> String {
     field.split(['[', ']']).step_by(2).collect::<Vec<_>>().join("[]")
 }
 
 /// The keys of the lists in a path.
-pub(super) fn list_keys(field: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn list_keys(field: &str) -> impl Iterator<Item = &str> {
     field.split(['[', ']']).skip(1).step_by(2)
 }
 
 /// Whether a value of a setting lets traffic between the nodes pass unencrypted.
-pub(super) fn is_unencrypted(field: &str, value: Option<&str>) -> bool {
+pub(crate) fn is_unencrypted(field: &str, value: Option<&str>) -> bool {
     match (field, value) {
         ("spec.migration.type" | "spec.replication.type", Some("Insecure"))
         | ("spec.totem.transport", Some("Udp" | "Udpu")) => true,

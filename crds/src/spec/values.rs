@@ -13,23 +13,23 @@ use pvecm_core::rollout::ManagedCluster;
 use pvecm_core::situation::observed::{HostView, ObservedCluster};
 use serde_json::{Value, json};
 
-use super::table::{self, DEVICE, LINK, NETWORK};
+use super::describe;
+use super::fields::{self, DEVICE, LINK, NETWORK};
 use crate::cluster::{self, Node, PveClusterSpec, TransferType};
-use crate::convert::{adopted, migration};
 
 /// Settings by their paths, each with its value in YAML or `None` for "not set". A setting without an
 /// entry is not stated, or is unknown.
-pub(super) type Values = BTreeMap<String, Option<String>>;
+pub(crate) type Values = BTreeMap<String, Option<String>>;
 
 /// The value of a link or a network that exists.
 const PRESENT: &str = "present";
 /// The value of a cluster without a QDevice.
-pub(super) const NO_DEVICE: &str = r#"{"type":"None"}"#;
+pub(crate) const NO_DEVICE: &str = r#"{"type":"None"}"#;
 /// The MTU of an Ethernet interface whose stanza has none.
 const DEFAULT_MTU: u32 = 1500;
 
 /// The settings that a spec states.
-pub(super) fn stated(spec: &PveClusterSpec) -> Values {
+pub(crate) fn stated(spec: &PveClusterSpec) -> Values {
     let mut values = Values::new();
     // A list of links is complete, so it also states which links are absent.
     if !spec.links.is_empty() {
@@ -50,8 +50,8 @@ pub(super) fn stated(spec: &PveClusterSpec) -> Values {
 
 /// Adds the settings in a part of a spec. A null stands for "not set".
 fn add(values: &mut Values, field: &str, part: &Value) {
-    let is_setting = table::reset_of(field).is_some();
-    let is_list_entry = [LINK, NETWORK].contains(&table::shape(field).as_str());
+    let is_setting = fields::reset_of(field).is_some();
+    let is_list_entry = [LINK, NETWORK].contains(&fields::shape(field).as_str());
     if is_setting && !is_list_entry {
         values.insert(field.to_owned(), (!part.is_null()).then(|| text(part)));
         return;
@@ -70,7 +70,7 @@ fn add(values: &mut Values, field: &str, part: &Value) {
 }
 
 /// The key of an entry in one of the spec's lists.
-pub(super) fn list_key(item: &Value) -> Option<String> {
+pub(crate) fn list_key(item: &Value) -> Option<String> {
     ["number", "link", "network", "name"].into_iter().find_map(|key| item.get(key)).map(text)
 }
 
@@ -79,7 +79,7 @@ fn text(value: &Value) -> String {
 }
 
 /// The settings that the hosts have now. `networks` are those to look for on their interfaces.
-pub(super) fn present(
+pub(crate) fn present(
     spec: &PveClusterSpec,
     state: &ManagedCluster,
     networks: &BTreeSet<IpNet>,
@@ -94,7 +94,7 @@ pub(super) fn present(
         && let Some(config) = new_cluster_config()
     {
         values = of_config(spec, &config, observed);
-        values.retain(|field, _| !matches!(table::reset_of(field), Some(table::Reset::Manual)));
+        values.retain(|field, _| !matches!(fields::reset_of(field), Some(fields::Reset::Manual)));
     }
     let mut quorate = observed.current().filter(|(_, view)| view.quorate);
     if let Some(file) = quorate.find_map(|(_, view)| view.datacenter.as_ref()) {
@@ -113,7 +113,7 @@ pub(super) fn present(
 }
 
 /// The settings as the last change has left them, for the files that may have been edited since.
-pub(super) fn left_by_last_change(spec: &PveClusterSpec, state: &ManagedCluster) -> Values {
+pub(crate) fn left_by_last_change(spec: &PveClusterSpec, state: &ManagedCluster) -> Values {
     let observed = &state.observed;
     let left = observed.left.as_ref().filter(|_| state.known_digest.is_none());
     let config = left.and_then(|left| Config::parse(&left.text).ok());
@@ -162,10 +162,14 @@ fn is_wanted(spec: &PveClusterSpec, config: &Config, link: LinkNumber) -> bool {
 
 /// The settings in a corosync.conf. Nodes and links that are yet to be added have their defaults, and
 /// those that leave have no settings.
-fn of_config(spec: &PveClusterSpec, config: &Config, observed: &ObservedCluster) -> Values {
+pub(super) fn of_config(
+    spec: &PveClusterSpec,
+    config: &Config,
+    observed: &ObservedCluster,
+) -> Values {
     let mut values = Values::new();
     add(&mut values, "spec.totem", &totem(config));
-    let logging = adopted::logging(config.logging);
+    let logging = describe::logging(config.logging);
     let logging = json!({
         "debug": logging.debug, "toSyslog": logging.to_syslog, "syslogPriority": logging.syslog_priority,
     });
@@ -231,7 +235,7 @@ fn link_options(config: &Config, link: LinkNumber) -> Value {
 }
 
 fn add_line(values: &mut Values, traffic: Traffic, line: Option<Transfer>) {
-    let line = migration::adopted(line.map_or(TransferWish::NoLine, TransferWish::Line));
+    let line = describe::transfer(line.map_or(TransferWish::NoLine, TransferWish::Line));
     let network = line.network.as_deref().unwrap_or(cluster::Transfer::NO_NETWORK);
     let section = json!({"type": line.kind, "network": network});
     add(values, &format!("spec.{}", traffic.key()), &section);

@@ -6,8 +6,8 @@ use pvecm_core::reason::{Means, STEP};
 
 use super::memory::ChangedSettings;
 use super::revert::can_revert;
-use super::table::{self, DEVICE, LINK, NETWORK};
 use crate::cluster::{ChangedSetting, PveCluster, PveClusterSpec};
+use crate::spec::fields::{self, DEVICE, LINK, NETWORK};
 
 /// Leaves room for other problems in the status.
 const MOST_LISTED: usize = 16;
@@ -31,14 +31,14 @@ impl ChangedSettings {
     fn problem(&self, cluster: &PveCluster, entry: &ChangedSetting) -> Problem {
         let ChangedSetting { field, before } = entry;
         let (now, before) = (self.present.get(field).and_then(Option::as_deref), before.as_deref());
-        let is_insecure = table::is_unencrypted(field, now);
+        let is_insecure = fields::is_unencrypted(field, now);
         let (code, effect) = if is_insecure {
             (Code::InsecureLeftover, "the traffic is still unencrypted")
         } else {
             (Code::SettingLeftover, "its change is still active")
         };
         let reset = self.reset(&cluster.spec, entry);
-        let choice = if table::is_unencrypted(field, before) {
+        let choice = if fields::is_unencrypted(field, before) {
             format!("put it back into the spec, or {reset} to switch encryption off again")
         } else {
             format!("{reset}, or put it back into the spec to keep it")
@@ -58,10 +58,10 @@ impl ChangedSettings {
     /// The edit that gives a setting its earlier value.
     fn reset(&self, spec: &PveClusterSpec, entry: &ChangedSetting) -> String {
         let ChangedSetting { field, before } = entry;
-        let key = table::list_keys(field).next().unwrap_or_default();
+        let key = fields::list_keys(field).next().unwrap_or_default();
         // A list with one link would remove all others.
         let lacks_links = spec.links.is_empty() && field.starts_with("spec.links[");
-        match (table::shape(field).as_str(), before) {
+        match (fields::shape(field).as_str(), before) {
             (LINK, None) => format!("list all links except link {key} in `spec.links`"),
             (LINK, Some(_)) => format!("list all links in `spec.links`, and add link {key}"),
             (NETWORK, _) => {

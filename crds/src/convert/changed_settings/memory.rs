@@ -6,9 +6,9 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use pvecm_core::rollout::ManagedCluster;
 
-use super::table;
-use super::values::{self, Values};
 use crate::cluster::{ChangedSetting, PveCluster, PveClusterSpec, RemovedSettings};
+use crate::spec::fields;
+use crate::spec::values::{self, Values};
 
 /// The bounds of `status.changedSettings`. The largest spec has fewer settings.
 const MOST_SETTINGS: usize = 1024;
@@ -90,14 +90,14 @@ impl ChangedSettings {
     /// An address is no leftover if another field of the spec rules out the earlier one.
     fn ignore_overruled(&mut self, spec: &PveClusterSpec) {
         for ChangedSetting { field, before } in &self.entries {
-            let link = table::list_keys(field).last().unwrap_or_default();
+            let link = fields::list_keys(field).last().unwrap_or_default();
             let is_outside = |network_field: &str| {
                 let network = self.stated.get(network_field).and_then(Option::as_deref);
                 let network = network.and_then(|network| network.parse::<IpNet>().ok());
                 let address = before.as_deref().and_then(|before| before.parse::<IpAddr>().ok());
                 network.is_some_and(|network| !address.is_some_and(|it| network.contains(&it)))
             };
-            let is_overruled = match table::shape(field).as_str() {
+            let is_overruled = match fields::shape(field).as_str() {
                 "spec.nodes[].addresses[].address" => {
                     is_outside(&format!("spec.links[{link}].network"))
                 }
@@ -117,6 +117,6 @@ impl ChangedSettings {
 /// The entries of `spec.networks`, and those that it once had.
 fn networks(spec: &PveClusterSpec, entries: &[ChangedSetting]) -> BTreeSet<IpNet> {
     let listed = spec.networks.iter().map(|listed| listed.network.as_str());
-    let remembered = entries.iter().flat_map(|entry| table::list_keys(&entry.field));
+    let remembered = entries.iter().flat_map(|entry| fields::list_keys(&entry.field));
     listed.chain(remembered).filter_map(|network| network.parse().ok()).collect()
 }

@@ -3,7 +3,5 @@
 mod leftover;
 mod memory;
 mod revert;
-mod table;
-mod values;
 
 pub use memory::ChangedSettings;

@@ -16,11 +16,13 @@ use pvecm_core::plan::adopt::{
 };
 use pvecm_core::situation::observed::HostView;
 use pvecm_crds::decode::Decoded;
-use pvecm_crds::{PveChange, PveCluster, PveHost, convert, yaml};
-use serde_json::{Value, json};
+use pvecm_crds::spec::file::without_defaults;
+use pvecm_crds::spec::{Coverage, Description, overlay};
+use pvecm_crds::{PveChange, PveCluster, PveClusterSpec, PveHost, convert, yaml};
+use serde_json::Value;
 
 use crate::connection::{Connection, online};
-use crate::dialogue::preview;
+use crate::dialogue::preview::has_foreign_pause;
 use crate::exit::Verdict;
 use crate::input::{Input, Validator};
 use crate::output::{self, Format, Text, escape};
@@ -63,7 +65,12 @@ pub struct Import {
     /// The number of its lines before the first finding. They have digests and the names of the API.
     heading: usize,
     /// `None` if the cluster cannot be adopted.
-    object: Option<Value>,
+    adopted: Option<Adopted>,
+}
+
+struct Adopted {
+    cluster: PveCluster,
+    description: Description,
 }
 
 /// Runs `import`. The exit code is 1 if the operator could not take over (adopt) the cluster.
@@ -76,7 +83,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
         })?,
     };
     import.print(args.output)?;
-    Ok(Verdict::when(import.object.is_some()))
+    Ok(Verdict::when(import.adopted.is_some()))
 }
 
 fn chosen(
@@ -150,15 +157,15 @@ impl Import {
             adopt_with_health(&hosts, &health, Some(namespace))
         };
         let mut import = Self::of(name, Some(namespace), &hosts, &adoption)?;
-        if is_broken && import.object.is_some() {
+        if is_broken && import.adopted.is_some() {
             import.report[0] = format!(
                 "PveCluster {name}: the cluster has problems. No change starts without approval."
             );
         }
         if let Some(existing) = &existing {
-            if let Some(object) = &mut import.object {
-                keep_settings(&mut object["spec"], &preview::spec_for_file(existing)?);
-            }
+            let mut stored = existing.spec.clone();
+            stored.rollout.paused = has_foreign_pause(existing);
+            import.lay_over(&stored)?;
             let note =
                 "a PveCluster with this name exists already; applying this replaces its spec";
             import.report.push(note.to_owned());
@@ -166,17 +173,11 @@ impl Import {
         Ok(import)
     }
 
-    /// The `PveCluster` for the corosync.conf of a cluster that no longer runs, without its
-    /// QDevice. Its new hosts tell the
-    /// networks of the addresses. Prints the settings that a spec cannot have.
-    pub fn of_lost(
-        name: &str,
-        namespace: &str,
-        conf: &str,
-        hosts: &[PveHost],
-    ) -> anyhow::Result<Value> {
-        let present: Vec<_> =
-            files::facts(hosts)?.into_values().flat_map(|it| it.addresses).collect();
+    /// Describes the corosync.conf of a cluster that no longer runs, without its QDevice. Its new hosts
+    /// tell the networks of the addresses. Prints the settings that a spec cannot have.
+    pub fn of_lost(name: &str, conf: &str, hosts: &[PveHost]) -> anyhow::Result<Description> {
+        let new_hosts = files::facts(hosts)?;
+        let present: Vec<_> = new_hosts.values().flat_map(|it| &it.addresses).copied().collect();
         let conf = Document::parse(conf.as_bytes());
         // The edit fails if there is no QDevice.
         let conf = remove_device(&conf).unwrap_or(conf);
@@ -193,21 +194,29 @@ impl Import {
         for finding in adoption.findings.iter().filter(|it| it.kind == Kind::Unmanaged) {
             output::note(format!("not taken from the old corosync.conf: {}", finding.sentence));
         }
-        let Self { object, report, heading } =
-            Self::of(name, Some(namespace), &members, &adoption)?;
-        object.with_context(|| {
+        let Self { adopted, report, heading } = Self::of(name, None, &members, &adoption)?;
+        let adopted = adopted.with_context(|| {
             format!("cannot use the old corosync.conf: {}", report[heading..].join(" "))
-        })
+        })?;
+        Ok(Description::of_file(adopted.cluster.spec).with_addresses(&new_hosts))
     }
 
     /// The `PveCluster`; `None` if the cluster cannot be adopted.
-    pub const fn object(&self) -> Option<&Value> {
-        self.object.as_ref()
+    pub fn object(&self) -> Option<Value> {
+        self.adopted.as_ref().map(|adopted| without_defaults(&adopted.cluster))
     }
 
     /// The spec of [`Self::object`].
-    pub fn spec_mut(&mut self) -> Option<&mut Value> {
-        self.object.as_mut()?.get_mut("spec")
+    pub fn spec_mut(&mut self) -> Option<&mut PveClusterSpec> {
+        self.adopted.as_mut().map(|adopted| &mut adopted.cluster.spec)
+    }
+
+    /// Keeps every field of a stored spec that the hosts do not describe.
+    pub fn lay_over(&mut self, stored: &PveClusterSpec) -> serde_json::Result<()> {
+        if let Some(Adopted { cluster, description }) = &mut self.adopted {
+            cluster.spec = overlay(stored, description, Coverage::All)?;
+        }
+        Ok(())
     }
 
     /// The findings, for a terminal.
@@ -229,25 +238,26 @@ impl Import {
         // `spec.clusterName`.
         let name = &name.to_ascii_lowercase();
         let mut findings = adoption.findings.clone();
-        let object = match adoption.desired.as_ref().filter(|_| adoption.is_possible()) {
+        let adopted = match adoption.desired.as_ref().filter(|_| adoption.is_possible()) {
             Some(desired) => {
                 let (mut cluster, left) = convert::adopted(name, desired)?;
                 cluster.metadata.namespace = namespace.map(ToOwned::to_owned);
                 let left = left.iter().map(ToString::to_string);
                 findings.extend(left.map(|sentence| Finding { kind: Kind::Unmanaged, sentence }));
-                let object = bare(&cluster)?;
                 let refusals = match convert::desired(&cluster) {
-                    Ok(_) => schema_refusals(&object)?,
+                    Ok(_) => schema_refusals(&without_defaults(&cluster))?,
                     Err(why) => vec![why.to_string()],
                 };
                 let is_valid = refusals.is_empty();
                 let refusal = |sentence| Finding { kind: Kind::Refusal, sentence };
                 findings.extend(refusals.into_iter().map(refusal));
-                is_valid.then_some(object)
+                let description = Description::of_file(cluster.spec.clone());
+                let description = description.with_lines(hosts).with_addresses(hosts);
+                is_valid.then_some(Adopted { cluster, description })
             }
             None => None,
         };
-        let mut report = vec![match &object {
+        let mut report = vec![match &adopted {
             Some(_) => {
                 format!("PveCluster {name}: applying it unedited changes nothing on any host.")
             }
@@ -263,11 +273,11 @@ impl Import {
                 report.extend(of_kind.iter().map(|found| format!("- {}", found.sentence)));
             }
         }
-        Ok(Self { report, heading: 1 + hosts.len(), object })
+        Ok(Self { report, heading: 1 + hosts.len(), adopted })
     }
 
     fn print(&self, form: Form) -> anyhow::Result<()> {
-        match (form, &self.object) {
+        match (form, &self.object()) {
             (Form::Yaml, _) => output::show(&self.as_yaml()?.into_bytes().into()),
             (Form::Json, object) => {
                 self.report.iter().for_each(output::note);
@@ -281,54 +291,11 @@ impl Import {
     pub fn as_yaml(&self) -> anyhow::Result<String> {
         let lines = self.report.iter().map(|line| format!("# {}\n", escape::line(line)));
         let mut text = lines.collect::<Vec<_>>().concat();
-        if let Some(object) = &self.object {
+        if let Some(object) = &self.object() {
             text.push_str(&yaml::write(object)?);
         }
         Ok(text)
     }
-}
-
-/// Takes from the stored spec what no file on the hosts says.
-pub fn keep_settings(spec: &mut Value, stored: &Value) {
-    for key in [
-        "rollout",
-        "deletionPolicy",
-        "notifications",
-        "repairs",
-        "acceptedRisks",
-        "acceptedProblems",
-        "acceptedUses",
-        "fileHistory",
-        "outsideCopy",
-        "quorum",
-    ] {
-        if let Some(value) = stored.get(key) {
-            spec[key] = value.clone();
-        }
-    }
-    for key in
-        ["keyGeneration", "obsoleteKeys"].into_iter().filter(|key| !stored["totem"][key].is_null())
-    {
-        spec["totem"][key] = stored["totem"][key].clone();
-    }
-    for link in spec.get_mut("links").and_then(Value::as_array_mut).into_iter().flatten() {
-        let known = stored["links"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .find(|it| it["number"] == link["number"]);
-        if let Some(limits) = known.and_then(|it| it.get("limits")) {
-            link["limits"] = limits.clone();
-        }
-    }
-}
-
-/// Makes every change of a cluster wait for approval, reverts removed settings, and switches
-/// notifications and repairs on.
-pub fn use_settings_of_adopt(spec: &mut Value) {
-    spec["rollout"] = json!({"approval": "Manual", "removedSettings": "Revert"});
-    spec["notifications"] = json!({"enabled": true});
-    spec["repairs"] = json!({"enabled": true});
 }
 
 /// The reasons for which the API server would refuse the `PveCluster`.
@@ -338,25 +305,17 @@ fn schema_refusals(object: &Value) -> anyhow::Result<Vec<String>> {
     Ok(violations.iter().map(refusal).collect())
 }
 
-/// Returns the object without the sections that only contain defaults.
-fn bare(cluster: &PveCluster) -> anyhow::Result<Value> {
-    let mut value = serde_json::to_value(cluster)?;
-    if let Some(spec) = value.get_mut("spec").and_then(Value::as_object_mut) {
-        spec.remove("rollout");
-        spec.remove("deletionPolicy");
-    }
-    Ok(value)
-}
-
 #[cfg(test)]
-mod tests {
+pub mod tests {
     use pvecm_core::plan::{State, plan};
     use pvecm_core::pve::datacenter::DatacenterView;
+    use serde_json::json;
 
     use super::*;
     use crate::fake;
+    use pvecm_crds::cases::{full_spec, lost_outside_of_corosync};
 
-    const GROWN: &str = include_str!("../../../core/src/plan/adopt/tests/grown.conf");
+    pub const GROWN: &str = include_str!("../../../core/src/plan/adopt/tests/grown.conf");
     const OLD: &str = include_str!("../../../core/src/plan/adopt/tests/old.conf");
     const ALL: [(&str, &str); 5] = [
         ("pair", include_str!("../../../core/src/plan/adopt/tests/pair.conf")),
@@ -395,6 +354,12 @@ mod tests {
         let hosts = hosts(text, numbers);
         let connected = hosts.iter().map(|(name, host)| (name, host, true));
         convert::observed(connected, &[], ("u-1", Timestamp::UNIX_EPOCH)).unwrap().hosts
+    }
+
+    /// The import of a cluster with the nodes n1 to n3.
+    pub fn grown() -> Import {
+        let hosts = views(GROWN, 1..=3);
+        Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap()
     }
 
     #[test]
@@ -468,7 +433,7 @@ mod tests {
         let text = GROWN.replace("10.0.1.", "ring1-n").replace("ring1-n2", "ring1-n1");
         let hosts = views(&text, 1..=3);
         let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
-        assert_eq!(import.object, None);
+        assert_eq!(import.object(), None);
         let yaml = import.as_yaml().unwrap();
         assert!(yaml.contains("`ring1-n1` is already assigned to node n1"), "{yaml}");
         assert!(yaml.lines().all(|line| line.starts_with('#')), "{yaml}");
@@ -480,7 +445,7 @@ mod tests {
                       192.0.2.9\n tls: on\n }\n }";
         let conf = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(conf.path(), ALL[0].1.replace("two_node: 1", device)).unwrap();
-        let object = of_file("pair", &Input::File(conf.path().into()), None).unwrap().object;
+        let object = of_file("pair", &Input::File(conf.path().into()), None).unwrap().object();
         let expected = json!({"type": "External", "address": "192.0.2.9", "algorithm": "Auto",
             "certificatesSecretRef": {"name": "qnetd-pair"}});
         assert_eq!(object.unwrap()["spec"]["quorum"]["device"], expected);
@@ -492,7 +457,7 @@ mod tests {
         let view = hosts.remove(&"n2".parse().unwrap()).unwrap();
         hosts.insert("rack4-n2".parse().unwrap(), view);
         let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
-        let written = import.object.unwrap();
+        let written = import.object().unwrap();
         assert_eq!(written["spec"]["nodes"][1]["hostRef"], json!({"name": "rack4-n2"}));
         assert_eq!(written["spec"]["nodes"][0]["hostRef"], Value::Null);
     }
@@ -525,7 +490,7 @@ mod tests {
     #[tokio::test]
     async fn reads_the_enrolled_hosts_and_writes_nothing() {
         let import = online(&online_hosts(), &args("grown", &[])).await.unwrap();
-        let object = import.object.unwrap();
+        let object = import.object().unwrap();
         assert_eq!(object["metadata"]["namespace"], "pve");
         assert_eq!(object["spec"]["nodes"].as_array().map(Vec::len), Some(3));
         let existing = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
@@ -539,7 +504,7 @@ mod tests {
     #[tokio::test]
     async fn uses_only_the_named_hosts_and_reports_a_missing_one() {
         let two = online(&online_hosts(), &args("grown", &["n1", "n2"])).await.unwrap();
-        assert_eq!(two.object, None);
+        assert_eq!(two.object(), None);
         assert!(two.report.iter().any(|l| l.contains("n3 has no agent")));
         let none = online(&online_hosts(), &args("grown", &["n9"])).await.map(drop).unwrap_err();
         assert_eq!(none.to_string(), "there is no PveHost n9");
@@ -553,11 +518,11 @@ mod tests {
         unrelated["status"]["hostname"] = json!("m1");
         unrelated["status"]["addresses"][0]["cidr"] = json!("nonsense");
         objects.push(unrelated);
-        assert!(online(&objects, &args("grown", &[])).await.unwrap().object.is_some());
+        assert!(online(&objects, &args("grown", &[])).await.unwrap().object().is_some());
 
         objects[0]["status"]["addresses"][0]["cidr"] = json!("nonsense");
         let import = online(&objects, &args("grown", &[])).await.unwrap();
-        assert_eq!(import.object, None);
+        assert_eq!(import.object(), None);
         let about_n1 = |line: &&String| line.starts_with("- ") && line.contains("n1");
         let findings: Vec<_> = import.report.iter().filter(about_n1).collect();
         let [finding] = findings[..] else { panic!("{:#?}", import.report) };
@@ -573,20 +538,24 @@ mod tests {
         let conf = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(conf.path(), GROWN).unwrap();
         let networks = |known: Option<&Input>| {
-            let object =
-                of_file("grown", &Input::File(conf.path().into()), known).unwrap().object.unwrap();
+            let object = of_file("grown", &Input::File(conf.path().into()), known)
+                .unwrap()
+                .object()
+                .unwrap();
             object["spec"]["links"][1]["network"].clone()
         };
         assert_eq!(networks(Some(&Input::File(known.path().into()))), "10.0.1.0/24");
         assert_eq!(networks(None), Value::Null);
     }
 
-    #[test]
-    fn a_managed_cluster_keeps_its_approval_and_its_witness() {
-        let stored =
-            json!({"rollout": {"approval": "Manual"}, "quorum": {"device": {"type": "Managed"}}});
-        let mut spec = json!({"quorum": {"device": {"type": "External"}}});
-        keep_settings(&mut spec, &stored);
-        assert_eq!(spec, stored);
+    #[tokio::test]
+    async fn a_managed_cluster_keeps_every_field_that_the_hosts_do_not_describe() {
+        let mut objects = online_hosts();
+        let stored = json!(full_spec());
+        objects.push(json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
+            "metadata": {"name": "grown", "uid": "u-1"}, "spec": stored}));
+        let object = online(&objects, &args("grown", &[])).await.unwrap().object().unwrap();
+        assert_eq!(object["spec"]["totem"]["tokenMillis"], 4000);
+        assert_eq!(lost_outside_of_corosync(&object["spec"]), [""; 0]);
     }
 }

@@ -98,17 +98,21 @@ impl Source {
     }
 }
 
+#[derive(serde::Serialize)]
+struct ExecRequest<'a> {
+    interactive: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cluster: Option<&'a kube::config::ExecAuthCluster>,
+}
+
 async fn run_exec_plugin(exec: &ExecConfig) -> Result<Credentials> {
     let program = exec.command.as_deref().context("`exec` in the kubeconfig has no `command`")?;
     let interactive =
         stdin().is_terminal() && exec.interactive_mode != Some(ExecInteractiveMode::Never);
-    let mut request = json!({
+    let request = json!({
         "apiVersion": exec.api_version, "kind": "ExecCredential",
-        "spec": {"interactive": interactive},
+        "spec": ExecRequest { interactive, cluster: exec.cluster.as_ref() },
     });
-    if let Some(cluster) = &exec.cluster {
-        request["spec"]["cluster"] = serde_json::to_value(cluster)?;
-    }
     let variables = exec.env.iter().flatten();
     let child = Command::new(program)
         .args(exec.args.iter().flatten())

@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kube::{Client, Resource as _, ResourceExt as _};
 use pvecm_crds::maintenance::NODE_ANNOTATION;
+use pvecm_crds::spec::file::without_pause;
 use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
 use serde_json::{Value, json};
 
@@ -12,7 +13,7 @@ use super::earlier::EARLIER;
 use super::flags::{ApplyFlags, EditFlags, Style};
 use super::follower::Follower;
 use super::ownership::foreign_managers;
-use super::preview::{Target, spec_for_file};
+use super::preview::{Target, has_foreign_pause};
 use super::proposal::{EDITED, propose_edit, store};
 use crate::connection::Connection;
 use crate::exit::{Verdict, refuse};
@@ -44,7 +45,7 @@ impl Editor {
     pub async fn edit(
         connection: &Connection,
         flags: &EditFlags,
-        edit: impl Fn(&mut Value, &ClusterSnapshot) -> anyhow::Result<()>,
+        edit: impl Fn(&mut PveClusterSpec, &ClusterSnapshot) -> anyhow::Result<()>,
     ) -> anyhow::Result<Verdict> {
         let editor = Self::open(connection, flags.cluster_name.as_deref()).await?;
         Box::pin(editor.propose(&flags.apply, edit)).await
@@ -72,7 +73,7 @@ impl Editor {
     pub async fn propose(
         &self,
         flags: &ApplyFlags,
-        edit: impl Fn(&mut Value, &ClusterSnapshot) -> anyhow::Result<()>,
+        edit: impl Fn(&mut PveClusterSpec, &ClusterSnapshot) -> anyhow::Result<()>,
     ) -> anyhow::Result<Verdict> {
         for _ in 0..ATTEMPTS {
             let snapshot = self.snapshot().await?;
@@ -102,7 +103,7 @@ impl Editor {
     pub async fn store(
         &self,
         snapshot: &ClusterSnapshot,
-        edit: impl FnOnce(&mut Value) -> anyhow::Result<()>,
+        edit: impl FnOnce(&mut PveClusterSpec) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
         self.store_as(Style::Command, snapshot, edit).await
     }
@@ -112,7 +113,7 @@ impl Editor {
         &self,
         style: Style,
         snapshot: &ClusterSnapshot,
-        edit: impl FnOnce(&mut Value) -> anyhow::Result<()>,
+        edit: impl FnOnce(&mut PveClusterSpec) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
         let file = edited(&snapshot.cluster, edit)?;
         leave_to_repository(&snapshot.cluster, &file)?;
@@ -124,39 +125,32 @@ impl Editor {
     }
 }
 
-/// Edits a spec through its type. Only the fields that change are written back, because a file must
-/// not gain the defaults of the others.
-pub fn edit_typed(
-    spec: &mut Value,
-    edit: impl FnOnce(&mut PveClusterSpec) -> anyhow::Result<()>,
-) -> anyhow::Result<()> {
-    let mut typed: PveClusterSpec = serde_json::from_value(spec.clone())?;
-    let before = json!(typed);
-    edit(&mut typed)?;
-    let after = json!(typed);
-    let fields = spec.as_object_mut().context("the spec is not an object")?;
-    fields.retain(|key, _| before[key].is_null() || !after[key].is_null());
-    let changed = after.as_object().into_iter().flatten().filter(|(key, new)| before[key] != **new);
-    fields.extend(changed.map(|(key, new)| (key.clone(), new.clone())));
-    Ok(())
+/// The object without its status and without what the server maintains.
+pub fn exported(cluster: &PveCluster) -> Value {
+    file_with(cluster, &cluster.spec, None)
 }
 
-/// The object without its status and without what the server maintains.
-pub fn exported(cluster: &PveCluster) -> anyhow::Result<Value> {
+/// The file for a live cluster with this spec. `edited` is the generation that an edit will have.
+fn file_with(cluster: &PveCluster, spec: &PveClusterSpec, edited: Option<i64>) -> Value {
     let mut metadata = json!({"name": cluster.name_any(), "namespace": cluster.namespace()});
     let mut annotations = cluster.annotations().clone();
     annotations.retain(|key, _| {
         ![LAST_APPLIED, EARLIER].contains(&key.as_str()) && !key.starts_with(NODE_ANNOTATION)
     });
+    annotations.extend(edited.map(|generation| (EDITED.to_owned(), generation.to_string())));
     for (key, map) in [("labels", cluster.labels()), ("annotations", &annotations)] {
         if !map.is_empty() {
             metadata[key] = json!(map);
         }
     }
-    Ok(json!({
+    // A file that names `rollout.paused` takes that field away from `kubectl pvecm pause`.
+    let names_pause =
+        spec.rollout.paused != cluster.spec.rollout.paused || has_foreign_pause(cluster);
+    let spec = if names_pause { json!(spec) } else { without_pause(spec) };
+    json!({
         "apiVersion": PveCluster::api_version(&()), "kind": PveCluster::kind(&()),
-        "metadata": metadata, "spec": spec_for_file(cluster)?,
-    }))
+        "metadata": metadata, "spec": spec,
+    })
 }
 
 /// Checks an object as the API server would.
@@ -171,16 +165,12 @@ pub fn checked(json: Value) -> anyhow::Result<Object<PveCluster>> {
 
 fn edited(
     cluster: &PveCluster,
-    edit: impl FnOnce(&mut Value) -> anyhow::Result<()>,
+    edit: impl FnOnce(&mut PveClusterSpec) -> anyhow::Result<()>,
 ) -> anyhow::Result<Object<PveCluster>> {
-    let mut json = exported(cluster)?;
-    let before = json["spec"].clone();
-    edit(&mut json["spec"])?;
-    if json["spec"] != before {
-        let generation = cluster.metadata.generation.unwrap_or_default() + 1;
-        json["metadata"]["annotations"][EDITED] = generation.to_string().into();
-    }
-    checked(json)
+    let mut spec = cluster.spec.clone();
+    edit(&mut spec)?;
+    let generation = cluster.metadata.generation.unwrap_or_default() + 1;
+    checked(file_with(cluster, &spec, (spec != cluster.spec).then_some(generation)))
 }
 
 /// Prints the edit and refuses it, if another tool such as Flux would revert it.

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use pvecm_crds::PveCluster;
-use serde_json::{Value, json};
+use pvecm_crds::cluster::HighAvailability;
+use pvecm_crds::host::AfterRemoval;
+use pvecm_crds::{PveCluster, PveClusterSpec, PveHostSpec};
 
 use super::user::Detail;
 use crate::{completion, duration, object_name};
@@ -77,7 +78,43 @@ pub struct ApplyFlags {
 #[derive(Debug, Clone)]
 pub struct HostFields {
     pub host: String,
-    pub fields: Value,
+    pub need: HostNeed,
+}
+
+/// What a change of the cluster needs from the spec of a `PveHost`.
+#[derive(Debug, Clone)]
+pub enum HostNeed {
+    /// The host joins with its guests.
+    ImportGuests,
+    /// The host leaves with its guests, and may keep sharing these storages.
+    LiveAlone(Vec<String>),
+}
+
+impl HostNeed {
+    pub fn write(&self, spec: &mut PveHostSpec) {
+        match self {
+            Self::ImportGuests => spec.import_guests = true,
+            Self::LiveAlone(storages) => {
+                spec.after_removal = AfterRemoval::LiveAlone;
+                if !storages.is_empty() {
+                    spec.shared_storages.clone_from(storages);
+                }
+            }
+        }
+    }
+
+    /// The fields for a user who edits the `PveHost`.
+    pub fn as_yaml(&self) -> String {
+        match self {
+            Self::ImportGuests => "`importGuests: true`".to_owned(),
+            Self::LiveAlone(storages) if storages.is_empty() => {
+                "`afterRemoval: LiveAlone`".to_owned()
+            }
+            Self::LiveAlone(storages) => {
+                format!("`afterRemoval: LiveAlone` and `sharedStorages: [{}]`", storages.join(", "))
+            }
+        }
+    }
 }
 
 impl ApplyFlags {
@@ -105,9 +142,9 @@ impl ApplyFlags {
     }
 
     /// Writes the flags that are settings of the spec.
-    pub fn write(&self, spec: &mut Value) {
+    pub fn write(&self, spec: &mut PveClusterSpec) {
         if self.disarm_ha {
-            spec["rollout"]["highAvailability"] = json!("Disarm");
+            spec.rollout.high_availability = HighAvailability::Disarm;
         }
     }
 

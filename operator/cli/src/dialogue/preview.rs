@@ -4,6 +4,7 @@ use anyhow::{Context as _, bail, ensure};
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
+use pvecm_crds::spec::file::states_pause;
 use serde_json::{Value, json};
 
 use super::flags::HostFields;
@@ -113,7 +114,7 @@ impl<'a> Target<'a> {
         let unchecked = self.dry_run(&edited, live.is_some()).await?;
         let mut snapshot = live::snapshot_of(&self.client, &self.namespace, edited.clone()).await?;
         if let Some(assumed) = assumed {
-            assume(&mut snapshot, assumed)?;
+            assume(&mut snapshot, assumed);
         }
         // The operator supersedes a change for an earlier spec unless it has started.
         snapshot.changes.retain(|change| {
@@ -150,7 +151,7 @@ impl<'a> Target<'a> {
             new.metadata.generation = Some(1);
             return new;
         };
-        if self.file.json["spec"]["rollout"]["paused"].is_null() && is_pause_ours(live) {
+        if !states_pause(&self.file.json) && is_pause_ours(live) {
             spec.rollout.paused = live.spec.rollout.paused;
         }
         let mut edited = PveCluster { spec, ..live.clone() };
@@ -181,30 +182,16 @@ impl<'a> Target<'a> {
     }
 }
 
-fn assume(snapshot: &mut ClusterSnapshot, assumed: &HostFields) -> anyhow::Result<()> {
-    let HostFields { host: name, fields } = assumed;
-    // The snapshot lacks a host that leaves the spec before the cluster has claimed it.
-    let Some(host) = snapshot.hosts.values_mut().find(|host| host.name_any() == *name) else {
-        return Ok(());
-    };
-    let mut spec = serde_json::to_value(&host.spec)?;
-    for (key, value) in fields.as_object().into_iter().flatten() {
-        spec[key] = value.clone();
+/// The snapshot lacks a host that leaves the spec before the cluster has claimed it.
+fn assume(snapshot: &mut ClusterSnapshot, assumed: &HostFields) {
+    if let Some(host) = snapshot.hosts.values_mut().find(|host| host.name_any() == assumed.host) {
+        assumed.need.write(&mut host.spec);
     }
-    host.spec = serde_json::from_value(spec)?;
-    Ok(())
 }
 
-/// The spec as a file has it. A file that names `rollout.paused` takes that field away from
-/// `kubectl pvecm pause`, so the field stays only for a pause that came from elsewhere.
-pub fn spec_for_file(cluster: &PveCluster) -> serde_json::Result<Value> {
-    let mut spec = serde_json::to_value(&cluster.spec)?;
-    if (!cluster.spec.rollout.paused || is_pause_ours(cluster))
-        && let Some(rollout) = spec["rollout"].as_object_mut()
-    {
-        rollout.remove("paused");
-    }
-    Ok(spec)
+/// Whether the cluster is paused, but not by `kubectl pvecm pause`. Only such a pause belongs in a file.
+pub fn has_foreign_pause(cluster: &PveCluster) -> bool {
+    cluster.spec.rollout.paused && !is_pause_ours(cluster)
 }
 
 fn is_pause_ours(cluster: &PveCluster) -> bool {
@@ -264,7 +251,7 @@ mod tests {
         }]);
         let in_file = |object: &Value| {
             let cluster = serde_json::from_value(object.clone()).unwrap();
-            spec_for_file(&cluster).unwrap()["rollout"].get("paused").cloned()
+            crate::dialogue::editor::exported(&cluster)["spec"]["rollout"].get("paused").cloned()
         };
         assert_eq!([in_file(&paused), in_file(&fake::cluster())], [None, None]);
         let mut by_file = paused.clone();

@@ -48,7 +48,8 @@ pub async fn propose_edit(
     terms::set_verbose(flags.verbose);
     if flags.output.is_some() {
         output::print_bytes(yaml::write(&target.file.json)?.as_bytes())?;
-        if let Some(HostFields { host, fields }) = &flags.assumed {
+        if let Some(HostFields { host, need }) = &flags.assumed {
+            let fields = need.as_yaml();
             output::note(format!("first set {fields} in the spec of the PveHost {host}"));
         }
         return Ok(Some(Verdict::Fine));

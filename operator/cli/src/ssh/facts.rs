@@ -56,8 +56,9 @@ pub struct Facts {
     pub addresses: Vec<IpNet>,
     /// Where the host is enrolled.
     pub enrolment: Option<Enrolled>,
-    /// The last spec that was met, as the agent of a server on a node keeps it.
-    pub last_spec: Option<Value>,
+    /// The file with the last spec that was met, as the agent of a server on a node keeps it. It is
+    /// empty if it cannot be read.
+    pub last_spec: Option<String>,
 }
 
 /// The keys of a bootstrap file that name its `PveHost`.
@@ -124,7 +125,9 @@ impl Facts {
             has_qnetd: reply.get("qnetd").is_some(),
             lacks_qdevice: reply.get("corosync").is_some() && reply.get("qdevice").is_none(),
             conf: reply.file("conf").or_else(|| reply.file("own-conf")),
-            last_spec: json("last-spec"),
+            last_spec: reply
+                .get("has-last-spec")
+                .map(|_| reply.file("last-spec").unwrap_or_default()),
             members: json("members").unwrap_or_default(),
             enrolment: reply.file("enrolment").and_then(|text| pvecm_crds::yaml::read(&text).ok()),
         }

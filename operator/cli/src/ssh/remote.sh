@@ -54,6 +54,7 @@ facts() {
     members=$(encoded /etc/pve/.members)
     reply members "$members"
     [ -n "$members" ] || reply own-conf "$(encoded /etc/corosync/corosync.conf)"
+    [ ! -e /var/lib/pvecm-agent/cluster.json ] || reply has-last-spec yes
     reply last-spec "$(encoded /var/lib/pvecm-agent/cluster.json)"
     # The token stays on the host.
     reply enrolment "$(grep -sE '^(server|tlsServerName|namespace|host):' /etc/pvecm-agent/bootstrap.yaml |

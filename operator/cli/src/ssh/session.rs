@@ -131,7 +131,12 @@ impl Session {
     /// The files that the restore of an outside copy has left for a rebuild, by their names.
     pub async fn restored_files(&mut self) -> Result<BTreeMap<String, String>, SshError> {
         let reply = self.request("read the restored files", "restored-files", &[]).await?;
-        Ok(reply.0.keys().filter_map(|name| Some((name.clone(), reply.file(name)?))).collect())
+        // A file that cannot be read is empty, so that it does not count as missing.
+        Ok(reply
+            .0
+            .keys()
+            .map(|name| (name.clone(), reply.file(name).unwrap_or_default()))
+            .collect())
     }
 
     /// Copies a package to a temporary directory.

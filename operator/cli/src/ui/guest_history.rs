@@ -1,9 +1,9 @@
 //! The guests' changes that the hosts report, and the edit of the spec that takes one back.
 
+use pvecm_crds::PveClusterSpec;
 use pvecm_crds::change::{Action, Outcome, RepairAction};
 use pvecm_crds::host::{GuestChange, GuestRestore};
 use pvecm_crds::{PveChange, PveHost};
-use serde_json::{Value, json};
 
 use crate::dialogue::earlier::Earlier;
 use crate::dialogue::editor::Editor;
@@ -89,10 +89,9 @@ pub async fn restore(editor: &Editor, id: &str, flags: &ApplyFlags) -> anyhow::R
     let before = editor.snapshot().await?;
     let (change, offered) = offer(&before, id)?;
     output::show(&describe(change, offered, !before.cluster.spec.plans_repairs()))?;
-    let request = |spec: &mut Value, now: &ClusterSnapshot| {
+    let request = |spec: &mut PveClusterSpec, now: &ClusterSnapshot| {
         offer(now, id)?;
-        spec["repairs"]["enabled"] = json!(true);
-        spec["repairs"]["restoreGuests"] = json!([id]);
+        spec.enable_repairs().restore_guests = vec![id.to_owned()];
         Ok(())
     };
     Box::pin(editor.propose(flags, request)).await?;
@@ -118,10 +117,9 @@ async fn withdraw(
     let Some(own) = earlier.last().filter(|step| step.command == user::command()) else {
         return Ok(());
     };
-    let edit = |spec: &mut Value| {
+    let edit = |spec: &mut PveClusterSpec| {
         // Before the request, no change had acted on it, so this gives exactly the earlier spec.
-        own.restore(spec, before);
-        Ok(())
+        Ok(own.restore(spec, before)?)
     };
     output::briefly(true, editor.store_as(Style::Undo, after, edit)).await
 }

@@ -64,6 +64,6 @@ fn a_dry_run_plans_a_separation() {
 fn a_printed_spec_comes_with_the_fields_that_the_host_needs() {
     let output = dry_run("node remove n3 --standalone -o yaml");
     assert!(output.stdout.contains("kind: PveCluster"), "{output:?}");
-    let note = r#"first set {"afterRemoval":"LiveAlone"} in the spec of the PveHost n3"#;
+    let note = "first set `afterRemoval: LiveAlone` in the spec of the PveHost n3";
     assert!(output.stderr.contains(note), "{output:?}");
 }

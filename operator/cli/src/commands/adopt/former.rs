@@ -1,53 +1,65 @@
 //! What `adopt` takes over from a server that it replaces (ADR 32).
 
-use pvecm_crds::PveCluster;
-use serde_json::{Value, json};
+use anyhow::ensure;
+use pvecm_crds::cluster::Approval;
+use pvecm_crds::{PveCluster, PveClusterSpec};
 
-use crate::commands::import::keep_settings;
+use crate::commands::import::Import;
 use crate::output::note;
 use crate::provision::{Enroller, Failures, missing_rules};
 use crate::ssh::{Destination, Enrolled, Facts};
+
+const KEPT_SPEC: &str = "/var/lib/pvecm-agent/cluster.json";
 
 /// The last spec that was met, as the agents have kept it.
 pub struct FormerSpec(pub Box<PveCluster>);
 
 impl FormerSpec {
     /// The newest spec of the cluster with this name. A node that was off has an older one.
-    pub fn newest<'a>(nodes: impl Iterator<Item = &'a Facts>, name: &str) -> Option<Self> {
+    pub fn newest<'a>(
+        nodes: impl Iterator<Item = &'a Facts>,
+        name: &str,
+    ) -> anyhow::Result<Option<Self>> {
+        let mut unreadable = Vec::new();
         let mut kept: Vec<PveCluster> = Vec::new();
         for facts in nodes.filter(|facts| facts.enrolment.iter().any(Enrolled::has_server_on_node))
         {
-            kept.extend(facts.last_spec.clone().and_then(|json| serde_json::from_value(json).ok()));
+            match facts.last_spec.as_deref().map(serde_json::from_str) {
+                Some(Ok(cluster)) => kept.push(cluster),
+                Some(Err(_)) => unreadable.push(facts.hostname.as_str()),
+                None => {}
+            }
         }
         kept.retain(|cluster| cluster.effective_name().eq_ignore_ascii_case(name));
+        if !unreadable.is_empty() {
+            let why = format!(
+                "the former server's settings cannot be read from {KEPT_SPEC} on {}",
+                unreadable.join(", ")
+            );
+            ensure!(
+                !kept.is_empty(),
+                "{why}; to adopt the cluster without them, run `mv {KEPT_SPEC} {KEPT_SPEC}.damaged` there"
+            );
+            note(format!("warning: {why}. Those of another node are used, which may be older."));
+        }
         kept.sort_by_key(|cluster| {
             (cluster.metadata.creation_timestamp.clone(), cluster.metadata.generation)
         });
-        kept.pop().map(|cluster| Self(Box::new(cluster)))
+        Ok(kept.pop().map(|cluster| Self(Box::new(cluster))))
     }
 
-    /// Copies the settings into an imported spec. The nodes and links stay as they run, because the former
-    /// server may have been in the middle of a change. For the same reason, every change needs approval.
-    pub fn restore(&self, spec: &mut Value) {
-        let former = json!(self.0.spec);
-        for key in ["notifications", "repairs", "networks"] {
-            match former.get(key) {
-                Some(value) => spec[key] = value.clone(),
-                None => drop(spec.as_object_mut().and_then(|spec| spec.remove(key))),
-            }
-        }
-        // Without its exceptions, a node would get the default interface of each of the `networks`.
-        for node in spec["nodes"].as_array_mut().into_iter().flatten() {
-            let known = self.0.spec.nodes.iter().find(|known| node["name"] == known.name);
-            if let Some(known) = known.filter(|known| !known.interfaces.is_empty()) {
-                node["interfaces"] = json!(known.interfaces);
-            }
-        }
-        keep_settings(spec, &former);
-        spec["rollout"]["approval"] = json!("Manual");
-        if let Some(rollout) = spec["rollout"].as_object_mut() {
-            rollout.remove("paused");
-        }
+    /// Gives an import these settings. What the hosts describe stays as it runs, because the former server
+    /// may have been in the middle of a change.
+    pub fn restore(&self, import: &mut Import) -> serde_json::Result<()> {
+        import.lay_over(&self.with_approval())
+    }
+
+    /// The spec in which every change needs approval, and nothing is paused.
+    pub fn with_approval(&self) -> PveClusterSpec {
+        let mut spec = self.0.spec.clone();
+        spec.rollout.approval = Approval::Manual;
+        spec.rollout.paused = false;
+        spec
     }
 
     /// The login at the QDevice's host.
@@ -86,12 +98,12 @@ impl FormerSpec {
 
 #[cfg(test)]
 mod tests {
-    use kube::CustomResourceExt as _;
     use pvecm_compat::{HISTORY_RELEASES, stored};
-    use pvecm_crds::cases::lost;
+    use pvecm_crds::cases::{full_spec, lost, lost_outside_of_corosync};
+    use serde_json::{Value, json};
 
     use super::*;
-    use crate::commands::import::use_settings_of_adopt;
+    use crate::commands::import::tests::grown;
 
     fn node(name: &str, generation: i64, risk: &str) -> Facts {
         let enrolment = json!({"server": "", "tlsServerName": "pvecm-server", "namespace": "pve", "host": "n1"});
@@ -99,10 +111,17 @@ mod tests {
         Facts {
             enrolment: serde_json::from_value(enrolment).unwrap(),
             last_spec: Some(
-                json!({"metadata": {"name": name, "generation": generation}, "spec": spec}),
+                json!({"metadata": {"name": name, "generation": generation}, "spec": spec})
+                    .to_string(),
             ),
             ..Facts::default()
         }
+    }
+
+    fn restored(former: &FormerSpec) -> Value {
+        let mut import = grown();
+        former.restore(&mut import).unwrap();
+        import.object().unwrap()["spec"].take()
     }
 
     #[test]
@@ -112,10 +131,7 @@ mod tests {
             node("prod", 2, "NoMargin"),
             node("other", 9, "BondMode"),
         ];
-        let mut spec = json!({"nodes": [{"name": "n1"}, {"name": "n2"}]});
-        use_settings_of_adopt(&mut spec);
-        assert_eq!(spec["rollout"]["removedSettings"], "Revert");
-        FormerSpec::newest(nodes.iter(), "prod").unwrap().restore(&mut spec);
+        let spec = restored(&FormerSpec::newest(nodes.iter(), "prod").unwrap().unwrap());
         assert_eq!(spec["acceptedRisks"], json!(["SingleLink"]));
         assert_eq!(spec.get("notifications"), None, "they were switched off");
         assert_eq!(spec["rollout"].get("removedSettings"), None, "the cluster is not new");
@@ -125,37 +141,30 @@ mod tests {
     }
 
     #[test]
-    fn every_part_of_a_spec_is_restored_or_comes_from_the_running_cluster() {
-        let running =
-            ["clusterName", "links", "management", "totem", "logging", "migration", "replication"];
-        let network = "10.1.0.0/24";
-        let former = json!({
-            "nodes": [{"name": "n1", "interfaces": [{"network": network, "name": "eth7"}]}],
-            "networks": [{"network": network, "interface": "eth1"}], "quorum": {}, "rollout": {"approval": "Manual"},
-            "deletionPolicy": "Dissolve", "notifications": {"enabled": true}, "repairs": {"enabled": true},
-            "acceptedRisks": ["SingleLink"], "acceptedProblems": [{"code": "ClockSkew"}],
-            "acceptedUses": ["/etc/fstab"], "fileHistory": {}, "outsideCopy": {"storage": "nas", "recipient": "age1"},
-        });
-        let kept = json!({"metadata": {}, "spec": former});
-        let mut spec = json!({"nodes": [{"name": "n1"}]});
-        FormerSpec(serde_json::from_value(kept).unwrap()).restore(&mut spec);
-        assert_eq!(lost(&former, &spec), [""; 0]);
-        let crd = json!(PveCluster::crd());
-        let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
-        for field in schema["properties"]["spec"]["properties"].as_object().unwrap().keys() {
-            assert!(spec.get(field).is_some() || running.contains(&field.as_str()), "{field}");
-        }
+    fn every_field_is_restored_or_comes_from_the_running_cluster() {
+        let spec = restored(&FormerSpec(Box::new(PveCluster::new("grown", full_spec()))));
+        assert_eq!(spec["totem"]["tokenMillis"], 4000);
+        assert_eq!(lost_outside_of_corosync(&spec), ["spec.rollout.paused"]);
+    }
+
+    #[test]
+    fn a_kept_spec_that_cannot_be_read_is_not_taken_for_none() {
+        let good = node("prod", 1, "SingleLink");
+        let damaged = Facts { hostname: "n2".into(), last_spec: Some("{".into()), ..good.clone() };
+        let error = FormerSpec::newest([&damaged].into_iter(), "prod").map(drop).unwrap_err();
+        assert!(error.to_string().contains("cluster.json on n2"), "{error}");
+        assert!(FormerSpec::newest([&damaged, &good].into_iter(), "prod").unwrap().is_some());
     }
 
     #[test]
     fn the_spec_that_a_released_agent_kept_is_read_whole_and_restored() {
         for release in HISTORY_RELEASES {
             let kept: Value = serde_json::from_str(&stored(release, "cluster.json")).unwrap();
-            let nodes = [Facts { last_spec: Some(kept.clone()), ..node("prod", 1, "SingleLink") }];
-            let former = FormerSpec::newest(nodes.iter(), "prod").unwrap();
+            let nodes =
+                [Facts { last_spec: Some(kept.to_string()), ..node("prod", 1, "SingleLink") }];
+            let former = FormerSpec::newest(nodes.iter(), "prod").unwrap().unwrap();
             assert_eq!(lost(&kept, &json!(former.0)), [""; 0]);
-            let mut spec = json!({"nodes": [{"name": "n1"}]});
-            former.restore(&mut spec);
+            let spec = restored(&former);
             assert_eq!(spec["notifications"]["delaySeconds"], 120);
         }
     }

@@ -16,12 +16,13 @@ use kube::{Api, ResourceExt as _};
 use pvecm_core::ids::HostName;
 use pvecm_core::situation::uses::CLUSTER_FIREWALL;
 use pvecm_crds::PveCluster;
+use pvecm_crds::PveClusterSpec;
 use pvecm_crds::decode::Decoded;
 
 pub use self::former::FormerSpec;
 use self::nodes::Cluster;
 use self::spec_file::SpecFileError;
-use super::import::{Import, use_settings_of_adopt};
+use super::import::Import;
 use crate::connection::Connection;
 use crate::dialogue::editor::checked;
 use crate::dialogue::flags::Style;
@@ -267,7 +268,7 @@ impl Spec {
         );
         let file = args.output.clone().unwrap_or_else(|| format!("{name}.yaml").into());
         spec_file::check(&file, &name)?;
-        let former = FormerSpec::newest(hosts.iter().map(|host| &host.session.facts), &name);
+        let former = FormerSpec::newest(hosts.iter().map(|host| &host.session.facts), &name)?;
         Ok(Self::New { name, file, former })
     }
 
@@ -297,9 +298,9 @@ impl Spec {
         if is_broken {
             import = Import::live(&client, &namespace, &name, hosts, true).await?;
         }
-        if let Some(spec) = import.spec_mut() {
-            use_settings_of_adopt(spec);
-            former.inspect(|former| former.restore(spec));
+        match &former {
+            Some(former) => former.restore(&mut import)?,
+            None => import.spec_mut().into_iter().for_each(PveClusterSpec::use_settings_of_adopt),
         }
         if is_broken || !output::is_brief() {
             output::show(&import.findings())?;
@@ -309,7 +310,7 @@ impl Spec {
                 "the agents only report; fix this and run adopt again",
             )));
         };
-        match spec_file::write(&file, &import.as_yaml()?, object) {
+        match spec_file::write(&file, &import.as_yaml()?, &object) {
             Ok(()) => output::step(format!("wrote {}", file.display())),
             // An earlier run has written it, and the cluster has changed since.
             Err(SpecFileError::Taken(_)) => output::note(format!(
@@ -318,7 +319,7 @@ impl Spec {
             )),
             Err(error) => return Err(error.into()),
         }
-        let target = Target { client, namespace, file: &checked(object.clone())? };
+        let target = Target { client, namespace, file: &checked(object)? };
         problems::create_missing_hosts(inventory, &target.file.value).await?;
         match Box::pin(proposal::store(&target, None, Style::Command)).await? {
             None => Ok(Some(Verdict::refused(

@@ -7,9 +7,8 @@ use ipnet::IpNet;
 use pvecm_core::ids::LinkNumber;
 use pvecm_core::plan::StaleLink;
 use pvecm_core::situation::observed::ObservedCluster;
-use serde_json::{Value, json};
+use pvecm_crds::PveClusterSpec;
 
-use crate::commands::spec::links::set_network;
 use crate::dialogue::user;
 use crate::output;
 
@@ -37,51 +36,56 @@ pub(super) fn choose(
 }
 
 /// Moves a link in the spec, and with it every other setting that names its former addresses.
-pub(super) fn follow(spec: &mut Value, observed: &ObservedCluster, link: LinkNumber, new: IpNet) {
+pub(super) fn follow(
+    spec: &mut PveClusterSpec,
+    observed: &ObservedCluster,
+    link: LinkNumber,
+    new: IpNet,
+) {
     let former = former_addresses(spec, link);
     let own = || observed.hosts.values().filter(|view| view.connected).flat_map(|it| &it.addresses);
-    let is_gone = |value: &Value| {
-        let Some(named) = network(value) else { return false };
+    let is_gone = |text: &String| {
+        let Some(named) = network(text) else { return false };
         let was_on_link = former.iter().any(|old| old.contains(&named) || named.contains(old));
         was_on_link && !own().any(|net| named.contains(&net.addr()))
     };
-    set_network(spec, link.get(), new);
-    for node in spec["nodes"].as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut)
+    spec.set_link_network(link.get().into(), new);
+    for node in &mut spec.nodes {
+        node.management_address.take_if(|address| is_gone(address));
+    }
+    if let Some(management) = &mut spec.management
+        && management.network.as_ref().is_some_and(is_gone)
     {
-        node.retain(|key, value| key != "managementAddress" || !is_gone(value));
-    }
-    if is_gone(&spec["management"]["network"]) {
+        management.network = Some(new.to_string());
         // The hosts' files have their new gateway already.
-        spec["management"] = json!({"network": new.to_string()});
+        management.gateway = None;
     }
-    for key in ["migration", "replication"] {
-        if is_gone(&spec[key]["network"]) {
-            spec[key]["network"] = new.to_string().into();
+    for line in [&mut spec.migration, &mut spec.replication].into_iter().flatten() {
+        if line.network.as_ref().is_some_and(is_gone) {
+            line.network = Some(new.to_string());
         }
     }
     // Such an entry would give the hosts their former addresses back.
-    if let Some(networks) = spec.get_mut("networks").and_then(Value::as_array_mut) {
-        networks.retain(|entry| !is_gone(&entry["network"]));
-    }
+    spec.networks.retain(|entry| !is_gone(&entry.network));
 }
 
 /// A network, or an address as a network of its own.
-fn network(value: &Value) -> Option<IpNet> {
-    let text = value.as_str()?;
+fn network(text: &str) -> Option<IpNet> {
     text.parse().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from))
 }
 
-fn former_addresses(spec: &Value, link: LinkNumber) -> Vec<IpNet> {
-    let items = |value: &Value| value.as_array().cloned().unwrap_or_default();
-    let of_link = items(&spec["links"]).into_iter().filter(|it| it["number"] == link.get());
-    let of_nodes = items(&spec["nodes"]).into_iter().flat_map(|node| items(&node["addresses"]));
-    let stated =
-        of_nodes.filter(|it| it["link"] == link.get()).filter_map(|it| network(&it["address"]));
-    of_link.filter_map(|it| network(&it["network"])).chain(stated).collect()
+fn former_addresses(spec: &PveClusterSpec, link: LinkNumber) -> Vec<IpNet> {
+    let number = i32::from(link.get());
+    let of_link = spec.link(number).and_then(|link| link.network.as_deref());
+    let of_nodes = spec.nodes.iter().flat_map(|node| &node.addresses);
+    let stated = of_nodes.filter(|it| it.link == number).map(|it| it.address.as_str());
+    of_link.into_iter().chain(stated).filter_map(network).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -89,15 +93,16 @@ mod tests {
         let spec_in = |network: &str| {
             json!({
                 "nodes": [{"name": "n1"}], "links": [{"number": 0, "network": network}],
-                "management": {"network": network}, "migration": {"network": network},
-                "replication": {"network": "10.9.0.0/24"},
+                "management": {"network": network}, "migration": {"type": "Secure", "network": network},
+                "replication": {"type": "Secure", "network": "10.9.0.0/24"},
             })
         };
         let mut spec = spec_in("10.0.0.0/24");
         spec["management"]["gateway"] = "10.0.0.254".into();
         spec["nodes"][0]["managementAddress"] = "10.0.0.7".into();
         let (link, new) = (0.try_into().unwrap(), "10.6.0.0/24".parse().unwrap());
+        let mut spec = serde_json::from_value(spec).unwrap();
         follow(&mut spec, &ObservedCluster::default(), link, new);
-        assert_eq!(spec, spec_in("10.6.0.0/24"));
+        assert_eq!(spec, serde_json::from_value(spec_in("10.6.0.0/24")).unwrap());
     }
 }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 use pvecm_core::ids::Digest;
-use serde_json::Value;
+use pvecm_crds::PveClusterSpec;
+use pvecm_crds::spec::{Coverage, overlay};
 
-use crate::commands::import::keep_settings;
 use crate::dialogue::user;
 use crate::output::{self, Text};
 use crate::render::diff::unified;
 use crate::source::live::ClusterSnapshot;
-use crate::source::present::spec_of;
+use crate::source::{files, present};
 
 /// Shows how the files differ. Returns a node that has the chosen one, and its digest.
 pub(super) fn choose(
@@ -65,20 +65,41 @@ pub(super) fn choose(
 }
 
 /// The spec with the choice, and with the settings of that file. The old ones would undo it.
-pub(super) fn spec_with(snapshot: &ClusterSnapshot, digest: &str) -> anyhow::Result<Value> {
+pub(super) fn spec_with(
+    snapshot: &ClusterSnapshot,
+    digest: &str,
+) -> anyhow::Result<PveClusterSpec> {
     let hosts = snapshot.observed().hosts;
     let mut files = hosts.values().flat_map(|view| view.pmxcfs_file.iter().chain(&view.disk_file));
     let text = files.find_map(|it| it.text.as_ref().filter(|_| it.digest.to_string() == digest));
-    let (mut spec, stored) = (
-        spec_of(text.context("the node has not reported its file")?, &hosts)?,
-        serde_json::to_value(&snapshot.cluster.spec)?,
-    );
-    keep_settings(&mut spec, &stored);
-    for key in
-        ["clusterName", "migration", "replication"].into_iter().filter(|key| !stored[key].is_null())
-    {
-        spec[key] = stored[key].clone();
-    }
-    spec["repairs"]["chosenConfig"] = digest.into();
+    let text = text.context("the node has not reported its file")?;
+    with_file(&snapshot.cluster.spec, (text, digest), &hosts)
+}
+
+fn with_file(
+    stored: &PveClusterSpec,
+    (text, digest): (&str, &str),
+    hosts: &files::Facts,
+) -> anyhow::Result<PveClusterSpec> {
+    let mut spec = overlay(stored, &present::of_file(text, hosts)?, Coverage::All)?;
+    spec.enable_repairs().chosen_config = Some(digest.to_owned());
     Ok(spec)
+}
+
+#[cfg(test)]
+mod tests {
+    use pvecm_crds::cases::{full_spec, lost_outside_of_corosync};
+
+    use super::*;
+    use crate::commands::import::tests::GROWN;
+
+    #[test]
+    fn a_chosen_file_changes_only_the_settings_of_corosync_and_the_choice() {
+        let spec = with_file(&full_spec(), (GROWN, "ba9876543210"), &files::Facts::new()).unwrap();
+        assert_eq!(spec.totem.as_ref().unwrap().token_millis, Some(4000));
+        assert_eq!(
+            lost_outside_of_corosync(&serde_json::json!(spec)),
+            ["spec.repairs.chosenConfig"]
+        );
+    }
 }

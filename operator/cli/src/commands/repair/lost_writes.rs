@@ -5,8 +5,8 @@
 use pvecm_core::pve::history::loss::{Conflict, LostWrite, Removal, Writing};
 use pvecm_core::rollout::ManagedCluster;
 use pvecm_crds::PveChange;
+use pvecm_crds::PveClusterSpec;
 use pvecm_crds::change::{Action, Outcome, RepairAction};
-use serde_json::{Value, json};
 
 use crate::dialogue::user;
 use crate::output::{self, Text};
@@ -130,19 +130,17 @@ pub(super) fn choose(conflicts: &[Undecided], is_silent: bool) -> anyhow::Result
 
 impl Choices {
     /// Replaces the earlier choices. Their repair has run, because no change is open.
-    pub fn write(&self, spec: &mut Value) {
-        for (key, ids) in [("keepLost", &self.keep_lost), ("keepCurrent", &self.keep_current)] {
-            spec["repairs"][key] = json!(ids);
-            if let Some(repairs) = spec["repairs"].as_object_mut().filter(|_| ids.is_empty()) {
-                repairs.remove(key);
-            }
-        }
+    pub fn write(&self, spec: &mut PveClusterSpec) {
+        let repairs = spec.enable_repairs();
+        repairs.keep_lost.clone_from(&self.keep_lost);
+        repairs.keep_current.clone_from(&self.keep_current);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use pvecm_core::pve::history::paths::Item;
+    use serde_json::json;
 
     use super::*;
 
@@ -180,10 +178,11 @@ mod tests {
         let replies = ["lost", "", "lost", "current"];
         let (choices, _) =
             user::tests::replying(&replies, async { choose(&conflicts, false).unwrap() }).await;
-        let mut spec = json!({"repairs": {"enabled": true, "keepLost": ["old"]}});
+        let mut spec = PveClusterSpec::of_nodes(Vec::new(), Vec::new());
+        spec.enable_repairs().keep_lost = vec!["old".to_owned()];
         choices.write(&mut spec);
         assert_eq!(
-            spec["repairs"],
+            json!(spec.repairs),
             json!({"enabled": true, "keepLost": ["id100"], "keepCurrent": ["id103"]})
         );
     }

@@ -22,8 +22,8 @@ use pvecm_core::plan::stale_link;
 use pvecm_core::reason::{Cause, is_progress};
 use pvecm_crds::PveChange;
 use pvecm_crds::PveCluster;
+use pvecm_crds::PveClusterSpec;
 use pvecm_crds::condition::kind;
-use serde_json::{Value, json};
 
 use self::lost_writes::Choices;
 use self::mandate::Mandate;
@@ -189,7 +189,7 @@ impl Session<'_> {
         if has_work && self.must_enable_repairs(snapshot)? {
             let planner = terms::choose("operator", "server");
             self.ask(&format!("Let the {planner} plan repairs? Each waits for your approval."))?;
-            return self.store(snapshot, |spec| spec["repairs"]["enabled"] = json!(true)).await;
+            return self.store(snapshot, |spec| _ = spec.enable_repairs()).await;
         }
         let other_waits = self.other_change(snapshot)?.is_some();
         if let Some(change) = self.change_to_follow(snapshot)?.filter(|_| has_work) {
@@ -334,9 +334,9 @@ impl Session<'_> {
     async fn store(
         &mut self,
         snapshot: &ClusterSnapshot,
-        edit: impl Fn(&mut Value),
+        edit: impl Fn(&mut PveClusterSpec),
     ) -> anyhow::Result<Option<Verdict>> {
-        let edit = |spec: &mut Value| {
+        let edit = |spec: &mut PveClusterSpec| {
             edit(spec);
             Ok(())
         };

@@ -5,8 +5,8 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use kube::api::DeleteParams;
 use kube::{Api, ResourceExt as _};
+use pvecm_crds::cluster::DeletionPolicy;
 use pvecm_crds::{CLUSTER_FINALIZER, PveCluster};
-use serde_json::json;
 
 use crate::commands::spec::nodes::{host_of, keep_guests, without};
 use crate::dialogue::editor::Editor;
@@ -43,9 +43,9 @@ pub async fn request(
         keep_guests(editor, host, storages).await?;
     }
     let stored = editor.store(snapshot, |spec| {
-        spec["repairs"]["enabled"] = json!(true);
+        spec.enable_repairs();
         if are_all {
-            spec["deletionPolicy"] = json!("Dissolve");
+            spec.deletion_policy = DeletionPolicy::Dissolve;
         } else {
             for node in nodes {
                 without(spec, node);

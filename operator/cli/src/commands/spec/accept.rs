@@ -6,12 +6,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::health::{Code, Severity};
 use pvecm_crds::PveClusterSpec;
 use pvecm_crds::problem::{AcceptedProblem, Problem};
-use serde_json::{Value, json};
 
 use super::nodes::host_of;
 use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::Connection;
-use crate::dialogue::editor::{Editor, edit_typed};
+use crate::dialogue::editor::Editor;
 use crate::exit::Verdict;
 use crate::output;
 
@@ -82,11 +81,8 @@ impl Args {
     }
 
     /// `listed` has the cluster's present problems.
-    pub(super) fn edit(&self, spec: &mut Value, listed: &[Problem]) -> anyhow::Result<()> {
-        edit_typed(
-            spec,
-            |spec| if self.withdraw { self.remove(spec) } else { self.add(spec, listed) },
-        )
+    pub(super) fn edit(&self, spec: &mut PveClusterSpec, listed: &[Problem]) -> anyhow::Result<()> {
+        if self.withdraw { self.remove(spec) } else { self.add(spec, listed) }
     }
 
     fn is_meant(&self, code: &str, node: Option<&String>) -> bool {
@@ -122,12 +118,13 @@ impl Args {
         if let Some(node) = &self.node {
             host_of(spec, node)?;
         }
-        let mut entries = vec![json!({"code": code, "node": self.node, "at": self.at.map(Time)})];
+        let entry =
+            |node: &Option<String>, at| AcceptedProblem::new(code.to_owned(), node.clone(), at);
+        let mut entries = vec![entry(&self.node, self.at.map(Time))];
         if self.code.is_event() && self.at.is_none() {
             let events = listed.iter().filter(|it| self.is_meant(&it.code, it.node.as_ref()));
             let dated = events.filter_map(|it| Some((&it.node, it.since.as_ref()?)));
-            entries =
-                dated.map(|(node, at)| json!({"code": code, "node": node, "at": at})).collect();
+            entries = dated.map(|(node, at)| entry(node, Some(at.clone()))).collect();
             ensure!(
                 !entries.is_empty(),
                 "no {code} is listed {}, so there is none to dismiss",
@@ -137,7 +134,6 @@ impl Args {
         // The list stays short, because a reboot is listed only for some days.
         spec.accepted_problems.retain(|it| !it.has_expired(Timestamp::now()));
         for entry in entries {
-            let entry: AcceptedProblem = serde_json::from_value(entry)?;
             if !spec.accepted_problems.contains(&entry) {
                 spec.accepted_problems.push(entry);
             }

@@ -6,10 +6,11 @@ use std::net::IpAddr;
 use anyhow::Context as _;
 use ipnet::IpNet;
 use pvecm_core::conf::Config;
-use pvecm_core::pve::datacenter::{Traffic, Transfer};
+use pvecm_core::pve::datacenter::{Traffic, Transfer, TransferWish};
 use pvecm_core::situation::observed::ObservedCluster;
-use pvecm_crds::cluster::Node;
-use serde_json::{Value, json};
+use pvecm_crds::PveClusterSpec;
+use pvecm_crds::cluster::{Management, Node};
+use pvecm_crds::spec::{name_address, transfer};
 
 use super::links;
 use crate::connection::Connection;
@@ -19,7 +20,6 @@ use crate::dialogue::user;
 use crate::exit::Verdict;
 use crate::output;
 use crate::provision::firewall::{self, Rule};
-use crate::source::present::{name_address, transfer};
 
 /// The `network` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -52,11 +52,9 @@ pub struct UseFlags {
 
 impl UseFlags {
     /// Replaces the list, so that what was accepted for an earlier change does not count for this one.
-    pub(super) fn write(&self, spec: &mut Value) {
-        spec["acceptedUses"] = json!(BTreeSet::from_iter(&self.accept_use));
-        if let Some(spec) = spec.as_object_mut().filter(|_| self.accept_use.is_empty()) {
-            spec.remove("acceptedUses");
-        }
+    pub(super) fn write(&self, spec: &mut PveClusterSpec) {
+        let places: BTreeSet<_> = self.accept_use.iter().cloned().collect();
+        spec.accepted_uses = places.into_iter().collect();
     }
 }
 
@@ -110,23 +108,18 @@ fn config(observed: &ObservedCluster) -> anyhow::Result<Config> {
 }
 
 pub(super) fn move_network(
-    spec: &mut Value,
+    spec: &mut PveClusterSpec,
     observed: &ObservedCluster,
     network: IpNet,
     gateway: Option<IpAddr>,
 ) -> anyhow::Result<()> {
-    spec["management"] = json!({"network": network.to_string()});
-    if let Some(gateway) = gateway {
-        spec["management"]["gateway"] = gateway.to_string().into();
-    }
-    let is_inside = |it: &Value| {
-        it.as_str()
-            .and_then(|text| text.parse().ok())
-            .is_some_and(|ip: IpAddr| network.contains(&ip))
-    };
-    for node in spec["nodes"].as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut)
-    {
-        node.retain(|key, value| key != "managementAddress" || is_inside(value));
+    let mut management = Management::default();
+    management.network = Some(network.to_string());
+    management.gateway = gateway.map(|gateway| gateway.to_string());
+    spec.management = Some(management);
+    for node in &mut spec.nodes {
+        node.management_address
+            .take_if(|it| !it.parse().is_ok_and(|ip: IpAddr| network.contains(&ip)));
     }
     let views = observed
         .hosts
@@ -137,19 +130,22 @@ pub(super) fn move_network(
         let (name, own) = (node.name.as_str(), now.get(node.name.as_str()).map(IpAddr::to_string));
         for (link, address) in &node.addresses {
             if Some(address) == own.as_ref() || address.split('.').next() == Some(name) {
-                links::set_network(spec, link.get(), network);
+                spec.set_link_network(link.get().into(), network);
             }
         }
     }
     let file =
         observed.hosts.values().find_map(|view| view.datacenter.as_ref().filter(|_| view.quorate));
-    for traffic in [Traffic::Migration, Traffic::Replication] {
+    let lines =
+        [(Traffic::Migration, &mut spec.migration), (Traffic::Replication, &mut spec.replication)];
+    for (traffic, stated) in lines {
         let Some(line) = file.and_then(|file| file.line(traffic).ok()?) else { continue };
         if line
             .network
             .is_some_and(|old| now.values().any(|ip| old.contains(ip)) && !old.contains(&network))
         {
-            spec[traffic.key()] = transfer(Transfer { network: Some(network), ..line });
+            *stated =
+                Some(transfer(TransferWish::Line(Transfer { network: Some(network), ..line })));
         }
     }
     Ok(())

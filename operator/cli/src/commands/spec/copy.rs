@@ -13,7 +13,7 @@ use pvecmctl::sheet_file;
 
 use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::Connection;
-use crate::dialogue::editor::{Editor, edit_typed};
+use crate::dialogue::editor::Editor;
 use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::wait;
 use crate::exit::{Verdict, refuse};
@@ -209,10 +209,8 @@ async fn disable(editor: &Editor) -> anyhow::Result<()> {
 async fn store(editor: &Editor, copy: Option<&OutsideCopy>) -> anyhow::Result<()> {
     let snapshot = editor.snapshot().await?;
     let stored = editor.store(&snapshot, |spec| {
-        edit_typed(spec, |spec| {
-            spec.outside_copy = copy.cloned();
-            Ok(())
-        })
+        spec.outside_copy = copy.cloned();
+        Ok(())
     });
     output::briefly(true, Box::pin(stored)).await
 }

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use anyhow::{Context as _, ensure};
 use ipnet::IpNet;
 use jiff::Timestamp;
-use kube::{Api, Resource as _};
+use kube::Api;
+use pvecm_crds::cluster::{Link, Node};
 use pvecm_crds::host::Role;
-use pvecm_crds::{PveCluster, PveHost, convert};
-use serde_json::json;
+use pvecm_crds::spec::file::without_defaults;
+use pvecm_crds::{PveCluster, PveClusterSpec, PveHost, convert};
 
 use super::hosts::EnrolFlags;
 use super::{links, nodes};
 use crate::command_line;
-use crate::commands::import::use_settings_of_adopt;
 use crate::connection::Connection;
 use crate::dialogue::editor::checked;
 use crate::dialogue::flags::ApplyFlags;
@@ -56,28 +56,25 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     );
     let (client, namespace) = connection.connect().await?;
     let object = |spec| {
-        checked(json!({
-            "apiVersion": PveCluster::api_version(&()), "kind": PveCluster::kind(&()),
-            "metadata": {"name": name, "namespace": namespace}, "spec": spec,
-        }))
+        let mut cluster = PveCluster::new(name, spec);
+        cluster.metadata.namespace = Some(namespace.clone());
+        checked(without_defaults(&cluster))
     };
     // Finds a bad name before any host is changed.
-    object(
-        json!({"clusterName": name, "nodes": [{"name": "a"}], "links": [{"number": 0, "network": "192.0.2.0/24"}]}),
-    )?;
+    let mut sample =
+        PveClusterSpec::of_nodes(vec![Node::named("a".to_owned())], vec![link(0, "192.0.2.0/24")]);
+    sample.cluster_name = Some(name.clone());
+    object(sample)?;
     let existing =
         live::get::<PveCluster>(&Api::namespaced(client.clone(), &namespace), name).await?;
     ensure!(existing.is_none(), "the cluster {name} exists; see `kubectl pvecm status {name}`");
     let hosts = enrolment.hosts(&args.hosts, Role::Member, &args.apply, connection).await?;
     let networks =
         if args.network.is_empty() { vec![shared_network(&hosts)?] } else { args.network.clone() };
-    let links: Vec<_> = (0..)
-        .zip(networks)
-        .map(|(number, network): (u8, _)| json!({"number": number, "network": network.to_string()}))
-        .collect();
+    let links = (0..).zip(networks).map(|(number, network)| link(number, &network.to_string()));
     let mut spec =
-        json!({"nodes": hosts.iter().map(nodes::entry).collect::<Vec<_>>(), "links": links});
-    use_settings_of_adopt(&mut spec);
+        PveClusterSpec::of_nodes(hosts.iter().map(nodes::entry).collect(), links.collect());
+    spec.use_settings_of_adopt();
     args.apply.write(&mut spec);
     let file = &object(spec)?;
     let verdict =
@@ -85,6 +82,10 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     Ok(verdict.unwrap_or_else(|| {
         Verdict::refused("not applied: the hosts have changed; run the command again")
     }))
+}
+
+fn link(number: i32, network: &str) -> Link {
+    Link { number, network: Some(network.to_owned()), ..Link::default() }
 }
 
 /// The network of the addresses that the hosts' names resolve to, which `pvecm create` uses too.

@@ -9,6 +9,8 @@ use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::conf::Config;
 use pvecm_core::ids::{ClusterName, Digest};
+use pvecm_crds::cluster::{Device, DeviceType};
+use pvecm_crds::reference::SecretRef;
 use serde_json::{Value, json};
 
 use crate::dialogue::editor::Editor;
@@ -29,7 +31,7 @@ pub(super) async fn set_up(
     session: &mut Session,
     address: IpAddr,
     flags: &ApplyFlags,
-) -> anyhow::Result<Value> {
+) -> anyhow::Result<Device> {
     let (host, cluster) =
         (session.facts.hostname.clone(), snapshot.cluster.effective_name().parse()?);
     if let Some(obstacle) = obstacle(snapshot, session, &cluster, address).await? {
@@ -54,7 +56,11 @@ pub(super) async fn set_up(
     let authority = Digest::of(certificates.authority.as_bytes()).to_string();
     let name = format!("qnetd-{}-{}", editor.name, &authority[..8]);
     store(editor, &name, &certificates, &operators).await?;
-    Ok(json!({"type": "External", "address": address, "certificatesSecretRef": {"name": name}}))
+    Ok(Device {
+        address: Some(address.to_string()),
+        certificates_secret_ref: Some(SecretRef { name }),
+        ..Device::of_type(DeviceType::External)
+    })
 }
 
 async fn obstacle(

@@ -8,7 +8,8 @@ use kube::{Api, ResourceExt as _};
 use pvecm_core::ids::NodeName;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::Role;
-use serde_json::{Value, json};
+use pvecm_crds::{PveClusterSpec, PveHostSpec};
+use serde_json::{Map, Value, json};
 
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
@@ -208,38 +209,61 @@ pub async fn propose_with_fields(
     editor: &Editor,
     needed: HostFields,
     flags: &ApplyFlags,
-    edit: impl Fn(&mut Value, &live::ClusterSnapshot) -> anyhow::Result<()>,
+    edit: impl Fn(&mut PveClusterSpec, &live::ClusterSnapshot) -> anyhow::Result<()>,
 ) -> anyhow::Result<Verdict> {
     if flags.dry_run {
         return Box::pin(editor.propose(&flags.assuming(needed), edit)).await;
     }
-    let HostFields { host: name, fields } = &needed;
+    let HostFields { host: name, need } = &needed;
     let generation = async || anyhow::Ok(editor.cluster().await?.metadata.generation);
-    let (before, old) = (generation().await?, set(editor, name, fields).await?);
+    let before = generation().await?;
+    let old = set(editor, name, |spec| need.write(spec)).await?;
     let result = Box::pin(editor.propose(flags, edit)).await;
     if !matches!(result, Ok(Verdict::Fine)) && generation().await? == before {
-        set(editor, name, &old).await?;
+        patch(editor, name, &old).await?;
     }
     result
 }
 
-/// Sets fields in the spec of a `PveHost`, unless another tool manages one of them. Returns their old values.
-pub async fn set(editor: &Editor, name: &str, fields: &Value) -> anyhow::Result<Value> {
+/// Edits the spec of a `PveHost`, unless another tool manages one of the fields that change. Returns
+/// the patch that takes the edit back.
+pub async fn set(
+    editor: &Editor,
+    name: &str,
+    edit: impl FnOnce(&mut PveHostSpec),
+) -> anyhow::Result<Fields> {
     let api = Api::namespaced(editor.client.clone(), &editor.namespace);
     let host: PveHost =
         live::get(&api, name).await?.with_context(|| format!("there is no PveHost {name}"))?;
-    let spec = serde_json::to_value(&host.spec)?;
-    for (key, value) in
-        fields.as_object().into_iter().flatten().filter(|(key, value)| spec[key] != **value)
-    {
+    let mut edited = host.spec.clone();
+    edit(&mut edited);
+    let fields = merge_patch(&host.spec, &edited)?;
+    for (key, value) in &fields {
         if let Some(owner) = owner(&host, &["spec", key]) {
             bail!(
                 "`spec.{key}` of {name} is managed by {owner}, which would revert it; set it to {value} there"
             );
         }
     }
+    patch(editor, name, &fields).await?;
+    Ok(merge_patch(&edited, &host.spec)?)
+}
+
+/// The fields of a merge patch. A null removes its field.
+pub type Fields = Map<String, Value>;
+
+fn merge_patch(from: &PveHostSpec, to: &PveHostSpec) -> serde_json::Result<Fields> {
+    let from: Fields = serde_json::from_value(json!(from))?;
+    let mut fields: Fields = serde_json::from_value(json!(to))?;
+    for key in from.keys() {
+        fields.entry(key).or_insert(Value::Null);
+    }
+    fields.retain(|key, value| from.get(key) != Some(value));
+    Ok(fields)
+}
+
+async fn patch(editor: &Editor, name: &str, fields: &Fields) -> anyhow::Result<()> {
+    let api: Api<PveHost> = Api::namespaced(editor.client.clone(), &editor.namespace);
     let patched = api.patch(name, &own_patch(), &Patch::Merge(json!({"spec": fields}))).await;
-    patched.with_context(|| format!("cannot edit the PveHost {name}"))?;
-    let keys = fields.as_object().into_iter().flat_map(|all| all.keys());
-    Ok(keys.map(|key| (key.clone(), spec[key].clone())).collect())
+    patched.with_context(|| format!("cannot edit the PveHost {name}")).map(drop)
 }

@@ -1,6 +1,7 @@
 //! The flags that give the nodes' interfaces addresses.
 
-use serde_json::{Value, json};
+use pvecm_crds::PveClusterSpec;
+use pvecm_crds::cluster::HostNetwork;
 
 /// The flags that let the agents give every node an address in a network.
 #[derive(Debug, Default, clap::Args)]
@@ -16,17 +17,13 @@ pub struct InterfaceFlags {
 
 impl InterfaceFlags {
     /// Adds the network to `spec.networks`, or replaces its entry.
-    pub(super) fn edit(&self, spec: &mut Value, network: &str) {
+    pub(super) fn edit(&self, spec: &mut PveClusterSpec, network: &str) {
         let Some(interface) = &self.interface else { return };
-        let mut entry = json!({"network": network, "interface": interface});
-        if let Some(bytes) = self.mtu {
-            entry["mtuBytes"] = bytes.into();
-        }
-        let mut all = spec["networks"].as_array().cloned().unwrap_or_default();
-        match all.iter_mut().find(|it| it["network"] == network) {
+        let entry =
+            HostNetwork::new(network.to_owned(), interface.clone(), self.mtu.map(i32::from));
+        match spec.networks.iter_mut().find(|it| it.network == network) {
             Some(known) => *known = entry,
-            None => all.push(entry),
+            None => spec.networks.push(entry),
         }
-        spec["networks"] = all.into();
     }
 }

@@ -1,11 +1,10 @@
 //! `kubectl pvecm link add|move|remove|prefer`.
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use anyhow::{Context as _, ensure};
 use ipnet::IpNet;
-use serde_json::{Value, json};
+use pvecm_crds::PveClusterSpec;
 
 use super::interfaces::InterfaceFlags;
 use crate::connection::Connection;
@@ -15,7 +14,7 @@ use crate::exit::Verdict;
 use crate::output;
 
 /// corosync has links 0 to 7.
-const LAST: u8 = 7;
+const LAST: i32 = 7;
 
 /// The `link` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -62,25 +61,25 @@ pub struct LinkArg {
 
 #[derive(Debug, Clone, Copy)]
 enum Link {
-    Number(u8),
+    Number(i32),
     Network(IpNet),
 }
 
 fn link(text: &str) -> Result<Link, &'static str> {
-    let number = text.parse().ok().filter(|number| *number <= LAST).map(Link::Number);
+    let number = text.parse().ok().filter(|number| (0..=LAST).contains(number)).map(Link::Number);
     number
         .or_else(|| network(text).ok().map(Link::Network))
         .ok_or("expected a number from 0 to 7, or a network")
 }
 
 impl LinkArg {
-    fn number(&self, spec: &Value) -> anyhow::Result<u8> {
-        let numbers = numbers(spec);
+    fn number(&self, spec: &PveClusterSpec) -> anyhow::Result<i32> {
+        let numbers = spec.link_numbers();
         let (found, given) = match self.given {
             Link::Number(number) => (numbers.get(&number).copied(), number.to_string()),
             Link::Network(network) => (link_in(spec, network), format!("in {network}")),
         };
-        let all: Vec<_> = numbers.iter().map(u8::to_string).collect();
+        let all: Vec<_> = numbers.iter().map(i32::to_string).collect();
         found.with_context(|| {
             format!("the cluster has no link {given}; its links are {}", all.join(", "))
         })
@@ -88,17 +87,11 @@ impl LinkArg {
 }
 
 /// The link that has this network, or whose stated addresses are in it.
-fn link_in(spec: &Value, network: IpNet) -> Option<u8> {
-    let listed = list(spec).into_iter().find(|link| link["network"] == network.to_string());
-    let mut stated = spec["nodes"][0]["addresses"].as_array().into_iter().flatten();
-    let is_inside = |it: &&Value| {
-        it["address"]
-            .as_str()
-            .and_then(|text| text.parse().ok())
-            .is_some_and(|ip: IpAddr| network.contains(&ip))
-    };
-    let number = listed.and_then(|link| link["number"].as_u64());
-    number.or_else(|| stated.find(is_inside)?["link"].as_u64())?.try_into().ok()
+fn link_in(spec: &PveClusterSpec, network: IpNet) -> Option<i32> {
+    let listed = spec.links.iter().find(|link| link.network == Some(network.to_string()));
+    let mut stated = spec.nodes.iter().take(1).flat_map(|node| &node.addresses);
+    let inside = stated.find(|it| it.address.parse().is_ok_and(|ip: IpAddr| network.contains(&ip)));
+    listed.map(|link| link.number).or(inside.map(|address| address.link))
 }
 
 /// The argument that names a network.
@@ -116,8 +109,9 @@ impl NetworkArg {
         Self { cidr, interface: InterfaceFlags { interface, mtu: None } }
     }
 
-    pub fn add_link(&self, spec: &mut Value) -> anyhow::Result<()> {
-        let (cidr, numbers) = (self.cidr, numbers(spec));
+    pub fn add_link(&self, spec: &mut PveClusterSpec) -> anyhow::Result<()> {
+        let cidr = self.cidr;
+        let numbers = spec.link_numbers();
         self.interface.edit(spec, &cidr.to_string());
         // A second run follows the change of the first.
         if let Some(number) = link_in(spec, cidr) {
@@ -126,7 +120,7 @@ impl NetworkArg {
         }
         let free = (0..=LAST).find(|number| !numbers.contains(number));
         let why = "all eight links are in use; see `kubectl pvecm link remove --help`";
-        set_network(spec, free.context(why)?, cidr);
+        spec.set_link_network(free.context(why)?, cidr);
         Ok(())
     }
 }
@@ -147,20 +141,20 @@ impl Command {
         Editor::edit(connection, flags, |spec, _| self.edit(spec)).await
     }
 
-    pub(super) fn edit(&self, spec: &mut Value) -> anyhow::Result<()> {
+    pub(super) fn edit(&self, spec: &mut PveClusterSpec) -> anyhow::Result<()> {
         match self {
             Self::Add { network, .. } => network.add_link(spec)?,
             Self::Move { link, network: NetworkArg { cidr, interface }, .. } => {
                 interface.edit(spec, &cidr.to_string());
-                set_network(spec, link.number(spec)?, *cidr);
+                spec.set_link_network(link.number(spec)?, *cidr);
             }
             Self::Remove { link, .. } => {
                 let number = link.number(spec)?;
                 ensure!(
-                    numbers(spec).len() > 1,
+                    spec.link_numbers().len() > 1,
                     "link {number} is the only link; see `kubectl pvecm link move --help`"
                 );
-                remove(spec, number);
+                spec.remove_link(number);
             }
             Self::Prefer { link, .. } => prefer(spec, link.number(spec)?),
         }
@@ -168,72 +162,22 @@ impl Command {
     }
 }
 
-/// The numbers of the links that the spec lists or that its nodes have addresses on.
-pub(super) fn numbers(spec: &Value) -> BTreeSet<u8> {
-    let items = |value: &Value| value.as_array().cloned().unwrap_or_default();
-    let listed = items(&spec["links"]).into_iter().map(|link| link["number"].as_u64());
-    let addresses = items(&spec["nodes"]).into_iter().flat_map(|node| items(&node["addresses"]));
-    listed
-        .chain(addresses.map(|it| it["link"].as_u64()))
-        .filter_map(|number| number?.try_into().ok())
-        .collect()
-}
-
-/// All links. An unset list stands for those of the nodes' addresses, and a set one must be complete.
-fn list(spec: &Value) -> Vec<Value> {
-    let listed = |number: u8| {
-        spec["links"].as_array()?.iter().find(|link| link["number"] == number).cloned()
-    };
-    numbers(spec)
-        .into_iter()
-        .map(|number| listed(number).unwrap_or_else(|| json!({"number": number})))
-        .collect()
-}
-
-/// Edits a link, which is added if it is missing.
-pub(super) fn edit_link(spec: &mut Value, number: u8, edit: impl FnOnce(&mut Value)) {
-    let mut links = list(spec);
-    let at = links.partition_point(|link| link["number"].as_u64() < Some(number.into()));
-    if links.get(at).is_none_or(|link| link["number"] != number) {
-        links.insert(at, json!({"number": number}));
-    }
-    edit(&mut links[at]);
-    spec["links"] = links.into();
-}
-
-fn drop_addresses(spec: &mut Value, link: u8) {
-    for node in spec["nodes"].as_array_mut().into_iter().flatten() {
-        if let Some(addresses) = node.get_mut("addresses").and_then(Value::as_array_mut) {
-            addresses.retain(|it| it["link"] != link);
-        }
-    }
-}
-
-/// Makes every node use its address in this network.
-pub fn set_network(spec: &mut Value, link: u8, network: IpNet) {
-    edit_link(spec, link, |it| it["network"] = network.to_string().into());
-    drop_addresses(spec, link);
-}
-
-pub(super) fn remove(spec: &mut Value, link: u8) {
-    spec["links"] = list(spec).into_iter().filter(|it| it["number"] != link).collect();
-    drop_addresses(spec, link);
-}
-
 /// Raises the link's priority above all others, and keeps their order.
-fn prefer(spec: &mut Value, number: u8) {
-    const HIGHEST: u64 = 255;
-    let priority = |link: &Value| link["priority"].as_u64().unwrap_or(1).max(1);
-    let mut links = list(spec);
-    let highest = links.iter().filter(|it| it["number"] != number).map(priority).max().unwrap_or(0);
+fn prefer(spec: &mut PveClusterSpec, number: i32) {
+    const HIGHEST: i32 = 255;
+    spec.list_links();
+    let priority = |stated: Option<i32>| stated.unwrap_or(1).max(1);
+    let others = spec.links.iter().filter(|link| link.number != number);
+    let highest = others.map(|link| priority(link.priority)).max().unwrap_or(0);
     // An unset priority is not managed, and corosync.conf may have any. So every link gets one.
-    for link in &mut links {
-        link["priority"] = if link["number"] == number {
-            if priority(link) > highest { priority(link) } else { (highest + 10).min(HIGHEST) }
+    for link in &mut spec.links {
+        let own = priority(link.priority);
+        link.priority = Some(if link.number != number {
+            own.min(HIGHEST - 1)
+        } else if own > highest {
+            own
         } else {
-            priority(link).min(HIGHEST - 1)
-        }
-        .into();
+            (highest + 10).min(HIGHEST)
+        });
     }
-    spec["links"] = links.into();
 }

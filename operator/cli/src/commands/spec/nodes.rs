@@ -8,17 +8,16 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::ids::NodeName;
 use pvecm_crds::PveHost;
-use pvecm_crds::cluster::{Node, PveClusterSpec};
+use pvecm_crds::cluster::{LinkAddress, Node, PveClusterSpec};
 use pvecm_crds::host::{AbsenceKind, Role};
 use pvecm_crds::reference::HostRef;
-use serde_json::{Value, json};
 
 use super::addresses::{UseFlags, move_node};
 use super::hosts::{self, EnrolFlags, Hindrance};
 use crate::commands::host::absence::{self, Statement};
 use crate::connection::Connection;
-use crate::dialogue::editor::{Editor, edit_typed};
-use crate::dialogue::flags::{EditFlags, HostFields};
+use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::{EditFlags, HostFields, HostNeed};
 use crate::dialogue::user;
 use crate::exit::Verdict;
 use crate::source::live::{ClusterSnapshot, is_connected, node_name};
@@ -122,9 +121,7 @@ impl Command {
             Self::Address { node, address, uses, flags } => {
                 Editor::edit(connection, flags, |spec, snapshot| {
                     uses.write(spec);
-                    edit_typed(spec, |spec| {
-                        move_node(find(spec, node)?, &snapshot.observed(), *address)
-                    })
+                    move_node(find(spec, node)?, &snapshot.observed(), *address)
                 })
                 .await
             }
@@ -139,9 +136,9 @@ async fn add(
     with_guests: bool,
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
-    let edit = |spec: &mut Value, _: &ClusterSnapshot| with(spec, host, name);
+    let edit = |spec: &mut PveClusterSpec, _: &ClusterSnapshot| with(spec, host, name);
     if with_guests {
-        let needed = HostFields { host: host.name_any(), fields: json!({"importGuests": true}) };
+        let needed = HostFields { host: host.name_any(), need: HostNeed::ImportGuests };
         Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
     } else {
         editor.propose(&flags.apply, edit).await
@@ -193,21 +190,19 @@ fn find<'a>(spec: &'a mut PveClusterSpec, node: &str) -> anyhow::Result<&'a mut 
     spec.nodes.iter_mut().find(|it| it.name == node).context("the spec has no nodes")
 }
 
-pub(super) fn rename(spec: &mut Value, node: &str, name: &NodeName) -> anyhow::Result<()> {
-    edit_typed(spec, |spec| {
-        if let Some(known) = spec.nodes.iter().find(|it| it.name == name.as_str()) {
-            // A second run follows the change of the first.
-            ensure!(
-                known.previous_name.as_deref() == Some(node),
-                "the cluster already has a node {name}; choose another name"
-            );
-            return Ok(());
-        }
-        let entry = find(spec, node)?;
-        entry.host_ref = Some(HostRef { name: entry.host() });
-        entry.previous_name = Some(std::mem::replace(&mut entry.name, name.to_string()));
-        Ok(())
-    })
+pub(super) fn rename(spec: &mut PveClusterSpec, node: &str, name: &NodeName) -> anyhow::Result<()> {
+    if let Some(known) = spec.nodes.iter().find(|it| it.name == name.as_str()) {
+        // A second run follows the change of the first.
+        ensure!(
+            known.previous_name.as_deref() == Some(node),
+            "the cluster already has a node {name}; choose another name"
+        );
+        return Ok(());
+    }
+    let entry = find(spec, node)?;
+    entry.host_ref = Some(HostRef { name: entry.host() });
+    entry.previous_name = Some(std::mem::replace(&mut entry.name, name.to_string()));
+    Ok(())
 }
 
 /// `standalone` has the storages that a node which keeps its guests may share.
@@ -244,13 +239,13 @@ async fn remove(
         absence::set(&editor.client, &editor.namespace, &host, Some(dead), Timestamp::now())
             .await?;
     }
-    let edit = |spec: &mut Value, _: &ClusterSnapshot| {
+    let edit = |spec: &mut PveClusterSpec, _: &ClusterSnapshot| {
         without(spec, node);
         Ok(())
     };
     match standalone {
         Some(storages) => {
-            let needed = HostFields { host, fields: living_alone(storages) };
+            let needed = HostFields { host, need: HostNeed::LiveAlone(storages.to_vec()) };
             Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
         }
         None => editor.propose(&flags.apply, edit).await,
@@ -275,51 +270,42 @@ pub fn host_of(spec: &PveClusterSpec, node: &str) -> anyhow::Result<String> {
 
 /// Makes a host keep its guests when it leaves its cluster.
 pub async fn keep_guests(editor: &Editor, host: &str, storages: &[String]) -> anyhow::Result<()> {
-    hosts::set(editor, host, &living_alone(storages)).await.map(drop)
-}
-
-fn living_alone(storages: &[String]) -> Value {
-    let mut fields = json!({"afterRemoval": "LiveAlone"});
-    if !storages.is_empty() {
-        fields["sharedStorages"] = json!(storages);
-    }
-    fields
+    let need = HostNeed::LiveAlone(storages.to_vec());
+    hosts::set(editor, host, |spec| need.write(spec)).await.map(drop)
 }
 
 /// A host's entry in `spec.nodes`.
-pub(super) fn entry(host: &PveHost) -> Value {
-    let name = node_name(host);
-    if name.to_ascii_lowercase() == host.name_any() {
-        json!({"name": name})
-    } else {
-        json!({"name": name, "hostRef": {"name": host.name_any()}})
+pub(super) fn entry(host: &PveHost) -> Node {
+    let mut node = Node::named(node_name(host));
+    if node.host() != host.name_any() {
+        node.host_ref = Some(HostRef { name: host.name_any() });
     }
+    node
 }
 
 /// Adds a host to the nodes. On a link without a network, it gets its address beside the first node's.
 pub(super) fn with(
-    spec: &mut Value,
+    spec: &mut PveClusterSpec,
     host: &PveHost,
     name: Option<&NodeName>,
 ) -> anyhow::Result<()> {
-    let (typed, mut entry): (PveClusterSpec, _) =
-        (serde_json::from_value(spec.clone())?, entry(host));
-    if typed.nodes.iter().any(|node| node.host() == host.name_any()) {
+    let mut entry = entry(host);
+    if spec.nodes.iter().any(|node| node.host() == host.name_any()) {
         return Ok(());
     }
-    if let Some(name) = name.filter(|name| entry["name"] != name.as_str()) {
-        entry = json!({"name": name, "previousName": entry["name"], "hostRef": {"name": host.name_any()}});
+    if let Some(name) = name.filter(|name| entry.name != name.as_str()) {
+        entry.host_ref = Some(HostRef { name: host.name_any() });
+        entry.previous_name = Some(std::mem::replace(&mut entry.name, name.to_string()));
     }
-    let name = entry["name"].as_str().unwrap_or_default();
+    let name = &entry.name;
     ensure!(
-        typed.nodes.iter().all(|node| node.name != name),
+        spec.nodes.iter().all(|node| node.name != *name),
         "the cluster already has a node {name}; choose another name with --name"
     );
     let own = host.status.iter().flat_map(|status| &status.addresses);
     let own: Vec<IpNet> = own.filter_map(|it| it.cidr.parse().ok()).collect();
-    let has_network = |link| typed.links.iter().any(|it| it.number == link && it.network.is_some());
-    let mut addresses = Vec::new();
-    for stated in typed
+    let has_network = |link| spec.links.iter().any(|it| it.number == link && it.network.is_some());
+    for stated in spec
         .nodes
         .iter()
         .take(1)
@@ -335,18 +321,13 @@ pub(super) fn with(
                 host.name_any()
             );
         };
-        addresses.push(json!({"link": link, "address": address.addr().to_string()}));
+        entry.addresses.push(LinkAddress { link, address: address.addr().to_string() });
     }
-    if !addresses.is_empty() {
-        entry["addresses"] = addresses.into();
-    }
-    spec["nodes"].as_array_mut().context("the spec has no nodes")?.push(entry);
+    spec.nodes.push(entry);
     Ok(())
 }
 
 /// Takes a node out of the spec.
-pub fn without(spec: &mut Value, node: &str) {
-    if let Some(nodes) = spec["nodes"].as_array_mut() {
-        nodes.retain(|it| it["name"] != node);
-    }
+pub fn without(spec: &mut PveClusterSpec, node: &str) {
+    spec.nodes.retain(|it| it.name != node);
 }

@@ -5,8 +5,10 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
+use pvecm_crds::cluster::{Device, DeviceAlgorithm, DeviceType};
 use pvecm_crds::host::Role;
-use serde_json::{Value, json};
+use pvecm_crds::reference::HostRef;
+use pvecm_crds::spec::name_address;
 
 use super::external_qnetd;
 use super::hosts::{EnrolFlags, Enrolment, Hindrance, refusal};
@@ -18,7 +20,6 @@ use crate::exit::Verdict;
 use crate::output;
 use crate::provision::{Failures, Inventory};
 use crate::source::live::{self, own_addresses};
-use crate::source::present::name_address;
 use crate::ssh::{Destination, Facts, Session};
 
 /// The `qdevice` commands.
@@ -70,10 +71,10 @@ impl Command {
                     Box::pin(witness.set_up(enrolment, &editor, &flags.apply, connection)).await?,
                 )
             }
-            Self::Remove(flags) => (flags, json!({"type": "None"})),
+            Self::Remove(flags) => (flags, Device::of_type(DeviceType::None)),
         };
         Editor::edit(connection, flags, |spec, _| {
-            set_device(spec, &device);
+            spec.set_device(device.clone());
             Ok(())
         })
         .await
@@ -88,7 +89,7 @@ impl Witness {
         editor: &Editor,
         flags: &ApplyFlags,
         connection: &Connection,
-    ) -> anyhow::Result<Value> {
+    ) -> anyhow::Result<Device> {
         let Self { host, address, .. } = self;
         let snapshot = editor.snapshot().await?;
         let networks: Vec<IpNet> =
@@ -104,14 +105,13 @@ impl Witness {
         let given = std::slice::from_ref(host);
         let hosts = enrolment.logged_in(session).hosts(given, Role::Witness, flags, connection);
         let witness = hosts.await?.remove(0);
-        let mut device = json!({"type": "Managed", "hostRef": {"name": witness.name_any()}});
         let own: Vec<IpAddr> = own_addresses(&witness).filter_map(|it| it.parse().ok()).collect();
-        if let Some(address) =
-            address.or_else(|| beside_nodes(&own, &networks).filter(|_| own.len() > 1))
-        {
-            device["address"] = address.to_string().into();
-        }
-        Ok(device)
+        let address = address.or_else(|| beside_nodes(&own, &networks).filter(|_| own.len() > 1));
+        Ok(Device {
+            host_ref: Some(HostRef { name: witness.name_any() }),
+            address: address.map(|address| address.to_string()),
+            ..Device::of_type(DeviceType::Managed)
+        })
     }
 
     /// A host that is connected needs no login.
@@ -158,27 +158,15 @@ fn beside_nodes(addresses: &[IpAddr], networks: &[IpNet]) -> Option<IpAddr> {
 
 /// Ends the command if the user does not want a witness that cannot vote yet.
 fn warn_of_odd_nodes(cluster: &PveCluster, flags: &EditFlags) -> anyhow::Result<()> {
-    let (count, spec) = (cluster.spec.nodes.len(), json!(cluster.spec));
-    let algorithm = &spec["quorum"]["device"]["algorithm"];
-    if count.is_multiple_of(2) || algorithm.as_str().is_some_and(|it| it != "Auto") {
+    let count = cluster.spec.nodes.len();
+    let algorithm = cluster.spec.device().and_then(|device| device.algorithm);
+    if count.is_multiple_of(2) || algorithm.is_some_and(|it| it != DeviceAlgorithm::Auto) {
         return Ok(());
     }
     output::note(format!(
         "{count} nodes need no witness. It votes only while the cluster has an even number of nodes."
     ));
     user::require_consent(flags.apply.is_agreed() || flags.apply.dry_run, "Set it up for later?")
-}
-
-/// Replaces the QDevice. A new witness keeps the settings of the old one.
-pub(super) fn set_device(spec: &mut Value, device: &Value) {
-    let old = std::mem::replace(&mut spec["quorum"]["device"], device.clone());
-    for key in
-        ["algorithm", "certificateGeneration"].into_iter().filter(|_| device["type"] != "None")
-    {
-        if let Some(value) = old.get(key) {
-            spec["quorum"]["device"][key] = value.clone();
-        }
-    }
 }
 
 #[cfg(test)]

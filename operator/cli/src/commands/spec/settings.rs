@@ -1,8 +1,8 @@
 //! `kubectl pvecm migration set`.
 
 use clap::ArgGroup;
-use pvecm_crds::cluster::Transfer;
-use serde_json::{Value, json};
+use pvecm_crds::PveClusterSpec;
+use pvecm_crds::cluster::{Transfer, TransferType};
 
 use super::interfaces::InterfaceFlags;
 use super::links;
@@ -48,21 +48,15 @@ impl Migration {
         .await
     }
 
-    pub(super) fn edit(&self, spec: &mut Value) {
+    pub(super) fn edit(&self, spec: &mut PveClusterSpec) {
         let Self::Set { network, kind, interface, .. } = self;
         if let Some(network) = network {
             interface.edit(spec, network);
         }
-        let old = spec["migration"].take();
-        let is_insecure =
-            kind.as_ref().map_or(old["type"] == "Insecure", |kind| kind == "insecure");
-        spec["migration"] = if is_insecure {
-            json!({"type": "Insecure", "unencryptedTraffic": "Accepted"})
-        } else {
-            json!({"type": "Secure"})
-        };
-        if let Some(network) = network.as_deref().or_else(|| old["network"].as_str()) {
-            spec["migration"]["network"] = network.into();
-        }
+        let old = spec.migration.take();
+        let was_insecure = old.as_ref().is_some_and(|old| old.kind == TransferType::Insecure);
+        let is_insecure = kind.as_ref().map_or(was_insecure, |kind| kind == "insecure");
+        let kind = if is_insecure { TransferType::Insecure } else { TransferType::Secure };
+        spec.migration = Some(Transfer::of_type(kind, network.clone().or_else(|| old?.network)));
     }
 }

@@ -1,11 +1,13 @@
 use clap::Parser;
-use pvecm_crds::PveHost;
+use pvecm_crds::spec::file::without_defaults;
+use pvecm_crds::spec::{Coverage, overlay};
+use pvecm_crds::{PveCluster, PveClusterSpec, PveHost};
 use serde_json::{Value, json};
 
 use super::undo::Undo;
 use super::{SpecCommand, nodes};
 use crate::source::files::Facts;
-use crate::source::present::spec_of;
+use crate::source::present;
 
 #[derive(Parser)]
 struct Line {
@@ -13,7 +15,16 @@ struct Line {
     command: SpecCommand,
 }
 
-fn after(mut spec: Value, line: &str) -> Result<Value, String> {
+fn typed(spec: Value) -> PveClusterSpec {
+    serde_json::from_value(spec).unwrap()
+}
+
+fn written(spec: PveClusterSpec) -> Value {
+    without_defaults(&PveCluster::new("prod", spec))["spec"].take()
+}
+
+fn after(spec: Value, line: &str) -> Result<Value, String> {
+    let mut spec = typed(spec);
     let parsed = Line::try_parse_from(["pvecm"].into_iter().chain(line.split(' ')));
     match parsed.map_err(|error| error.to_string())?.command {
         SpecCommand::Link(command) => command.edit(&mut spec).map_err(|error| error.to_string())?,
@@ -23,7 +34,7 @@ fn after(mut spec: Value, line: &str) -> Result<Value, String> {
         }
         other => panic!("{other:?}"),
     }
-    Ok(spec)
+    Ok(written(spec))
 }
 
 /// A spec whose only link follows from the addresses.
@@ -38,7 +49,7 @@ fn a_new_link_keeps_the_link_that_the_spec_does_not_list() {
     assert_eq!(after(spec.clone(), "link add 10.1.0.0/24").unwrap(), spec);
     let spec = after(spec, "link remove 0").unwrap();
     assert_eq!(spec["links"], json!([{"number": 1, "network": "10.1.0.0/24"}]));
-    assert_eq!(spec["nodes"][0]["addresses"], json!([]));
+    assert_eq!(spec["nodes"][0]["addresses"], Value::Null);
 }
 
 #[test]
@@ -63,7 +74,7 @@ fn a_preferred_link_has_the_highest_priority() {
 
 #[test]
 fn migration_set_keeps_what_it_does_not_name() {
-    let spec = after(json!({}), "migration set --network 10.3.0.0/24").unwrap();
+    let spec = after(json!({"nodes": []}), "migration set --network 10.3.0.0/24").unwrap();
     assert_eq!(spec["migration"], json!({"type": "Secure", "network": "10.3.0.0/24"}));
     let spec = after(spec, "migration set --type insecure").unwrap();
     let spec = after(spec, "migration set --network none").unwrap();
@@ -80,7 +91,7 @@ fn a_new_node_gets_its_address_beside_the_others() {
         serde_json::from_value(json!({"metadata": {"name": "n2"}, "spec": {}, "status": status}))
             .unwrap()
     };
-    let mut spec = by_addresses();
+    let mut spec = typed(by_addresses());
     assert!(
         nodes::with(&mut spec, &host("10.9.0.2/24"), None)
             .unwrap_err()
@@ -89,7 +100,7 @@ fn a_new_node_gets_its_address_beside_the_others() {
     );
     nodes::with(&mut spec, &host("10.0.0.2/24"), None).unwrap();
     assert_eq!(
-        spec["nodes"][1],
+        json!(spec.nodes[1]),
         json!({"name": "N2", "addresses": [{"link": 0, "address": "10.0.0.2"}]})
     );
 }
@@ -104,9 +115,10 @@ fn conf(nodes: &[&str], totem: &str) -> String {
     )
 }
 
-fn undone(before: &str, after: &str, mut spec: Value) -> Result<Value, String> {
+fn undone(before: &str, after: &str, spec: Value) -> Result<Value, String> {
+    let mut spec = typed(spec);
     let result = Undo::between(before, after, &Facts::new()).and_then(|undo| undo.edit(&mut spec));
-    result.map(|()| spec).map_err(|error| error.to_string())
+    result.map(|()| written(spec)).map_err(|error| error.to_string())
 }
 
 const ONE: &str = "ring0_addr: 10.0.0.1";
@@ -185,7 +197,8 @@ fn keeping_a_manual_edit_copies_only_what_the_spec_manages() {
         &["ring0_addr: 10.0.0.1\nring1_addr: 10.1.0.1"],
         "token: 5000\ntoken_coefficient: 200",
     );
-    super::manual_edit::keep(&mut spec, &spec_of(&file, &Facts::new()).unwrap());
+    let description = present::of_file(&file, &Facts::new()).unwrap();
+    let spec = written(overlay(&typed(spec), &description, Coverage::Stated).unwrap());
     assert_eq!(spec["totem"], json!({"tokenMillis": 5000, "keyGeneration": 2}));
     assert_eq!(spec["nodes"][0]["addresses"][1], json!({"link": 1, "address": "10.1.0.1"}));
 }

@@ -5,12 +5,14 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, ensure};
+use pvecm_crds::spec::file::states_pause;
 use pvecm_crds::yaml;
 
 use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::dialogue::editor::{Editor, exported};
 use crate::dialogue::flags::{ApplyFlags, Style};
+use crate::dialogue::preview::has_foreign_pause;
 use crate::exit::{Verdict, settle};
 use crate::input::{Input, Manifests};
 use crate::output;
@@ -28,14 +30,14 @@ pub struct Args {
 pub async fn export(name: Option<&str>, connection: &Connection) -> anyhow::Result<Verdict> {
     let Editor { client, namespace, name } = Editor::open(connection, name).await?;
     let cluster = live::cluster(&client, &namespace, &name).await?;
-    output::print_bytes(yaml::write(&exported(&cluster)?)?.as_bytes()).map(|()| Verdict::Fine)
+    output::print_bytes(yaml::write(&exported(&cluster))?.as_bytes()).map(|()| Verdict::Fine)
 }
 
 /// The file is kept unless it was applied or is unchanged, so that no edit is lost.
 pub async fn edit(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let editor = Editor::open(connection, args.cluster.name()).await?;
     let before = editor.snapshot().await?.cluster;
-    let text = yaml::write(&exported(&before)?)?;
+    let text = yaml::write(&exported(&before))?;
     let mut file =
         tempfile::Builder::new().prefix(&format!("{}-", editor.name)).suffix(".yaml").tempfile()?;
     file.write_all(text.as_bytes())?;
@@ -47,14 +49,18 @@ pub async fn edit(args: &Args, connection: &Connection) -> anyhow::Result<Verdic
     }
     let result = async {
         let manifests = Manifests::read(&Input::File(path.to_path_buf()))?;
-        let edited = &manifests.cluster(Some(&editor.name))?.json["spec"];
+        let edited = manifests.cluster(Some(&editor.name))?;
+        let keeps_pause = !states_pause(&edited.json) && !has_foreign_pause(&before);
         editor
             .propose(&args.apply.styled(Style::File), |spec, now| {
                 ensure!(
                     now.cluster.spec == before.spec,
                     "the spec has changed while the editor was open"
                 );
-                spec.clone_from(edited);
+                spec.clone_from(&edited.value.spec);
+                if keeps_pause {
+                    spec.rollout.paused = before.spec.rollout.paused;
+                }
                 Ok(())
             })
             .await

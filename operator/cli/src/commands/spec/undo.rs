@@ -8,10 +8,10 @@ use anyhow::{Context as _, bail, ensure};
 use kube::ResourceExt as _;
 use pvecm_core::conf::Config;
 use pvecm_crds::change::{Action, Outcome};
+use pvecm_crds::cluster::{Device, DeviceType};
+use pvecm_crds::spec::{Version, take_back};
 use pvecm_crds::{PveChange, PveCluster, PveClusterSpec};
-use serde_json::{Value, json};
 
-use super::{links, qdevice};
 use crate::connection::Connection;
 use crate::dialogue::earlier::{Earlier, replace_but_pause};
 use crate::dialogue::editor::Editor;
@@ -20,7 +20,7 @@ use crate::exit::{Verdict, refuse};
 use crate::output;
 use crate::source::files;
 use crate::source::live::ClusterSnapshot;
-use crate::source::present::{default_of, find, spec_of};
+use crate::source::present;
 
 /// The arguments of `undo`.
 #[derive(Debug, clap::Args)]
@@ -45,24 +45,23 @@ pub async fn undo(
     let snapshot = editor.snapshot().await?;
     if let Some(last) = Earlier::of(&snapshot.cluster).last().filter(|_| change.is_none()) {
         output::note(format!("undoing `{}`", last.command));
-        let restore = |spec: &mut Value, now: &ClusterSnapshot| {
+        let restore = |spec: &mut PveClusterSpec, now: &ClusterSnapshot| {
             ensure!(
                 Earlier::of(&now.cluster).last() == Some(last),
                 "the spec was edited meanwhile; run the command again"
             );
-            last.restore(spec, now);
-            Ok(())
+            Ok(last.restore(spec, now)?)
         };
         return editor.propose(&flags.styled(Style::Undo), restore).await;
     }
     if let Some(met) = last_met(&snapshot.cluster).filter(|_| change.is_none()) {
         output::note("undoing all edits since the cluster last matched its spec");
-        let restore = |spec: &mut Value, now: &ClusterSnapshot| {
+        let restore = |spec: &mut PveClusterSpec, now: &ClusterSnapshot| {
             ensure!(
                 now.cluster.spec == snapshot.cluster.spec,
                 "the spec was edited meanwhile; run the command again"
             );
-            replace_but_pause(spec, &json!(met));
+            replace_but_pause(spec, met.clone());
             Ok(())
         };
         return editor.propose(&flags.styled(Style::Undo), restore).await;
@@ -82,12 +81,11 @@ fn last_met(cluster: &PveCluster) -> Option<PveClusterSpec> {
     (met != cluster.spec).then_some(met)
 }
 
-/// The specs that describe corosync.conf before and after the changes of one edit.
+/// corosync.conf before and after the changes of one edit.
 pub(super) struct Undo {
     summaries: Vec<String>,
-    before: Value,
-    after: Value,
-    removes_device: bool,
+    before: Version,
+    after: Version,
 }
 
 impl Undo {
@@ -142,80 +140,31 @@ impl Undo {
         }
         let undo = Self {
             summaries: Vec::new(),
-            before: spec_of(before, hosts)?,
-            after: spec_of(after, hosts)?,
-            removes_device: old.quorum.device != new.quorum.device,
+            before: Version { config: old, description: present::of_file(before, hosts)? },
+            after: Version { config: new, description: present::of_file(after, hosts)? },
         };
-        if !undo.removes_device && undo.before == undo.after {
+        if !undo.removes_device() && undo.before.description.spec() == undo.after.description.spec()
+        {
             bail!(
                 "the last edit has changed no setting of corosync.conf; see `kubectl pvecm history`"
             );
         }
         // Finds a value that cannot be restored before anything is shown.
-        undo.edit(&mut undo.after.clone())?;
+        undo.edit(&mut undo.after.description.spec().clone())?;
         Ok(undo)
     }
 
     /// Sets what the edit has changed to its earlier value, and keeps everything else.
-    pub(super) fn edit(&self, spec: &mut Value) -> anyhow::Result<()> {
-        if self.removes_device {
-            qdevice::set_device(spec, &json!({"type": "None"}));
+    pub(super) fn edit(&self, spec: &mut PveClusterSpec) -> anyhow::Result<()> {
+        if self.removes_device() {
+            spec.set_device(Device::of_type(DeviceType::None));
         }
-        for section in ["totem", "logging"] {
-            for (key, value) in earlier(&self.before[section], &self.after[section], 0)? {
-                spec[section][key] = value;
-            }
-        }
-        for number in 0..8 {
-            self.restore_link(spec, number)?;
-        }
-        for node in spec["nodes"].as_array_mut().into_iter().flatten() {
-            let votes = |spec: &Value| find(&spec["nodes"], "name", &node["name"])["votes"].clone();
-            if votes(&self.before) != votes(&self.after) {
-                node["votes"] = votes(&self.before).as_u64().unwrap_or(1).into();
-            }
-        }
+        *spec = take_back(spec, &self.before, &self.after)?;
         Ok(())
     }
 
-    fn restore_link(&self, spec: &mut Value, number: u8) -> anyhow::Result<()> {
-        let link = |spec: &Value| find(&spec["links"], "number", &number.into()).clone();
-        let address = |spec: &Value, name: &Value| {
-            find(&find(&spec["nodes"], "name", name)["addresses"], "link", &number.into()).clone()
-        };
-        let (mut before, mut after) = (link(&self.before), link(&self.after));
-        if before.is_null() {
-            if !after.is_null() {
-                links::remove(spec, number);
-            }
-            return Ok(());
-        }
-        let (network, later) = (before["network"].take(), after["network"].take());
-        let mut nodes = self.before["nodes"].as_array().into_iter().flatten();
-        let has_moved = network != later
-            || nodes
-                .any(|it| address(&self.before, &it["name"]) != address(&self.after, &it["name"]));
-        if has_moved && let Some(network) = network.as_str() {
-            links::set_network(spec, number, network.parse()?);
-        } else if has_moved {
-            links::edit_link(spec, number, |link| {
-                _ = link.as_object_mut().map(|it| it.remove("network"));
-            });
-            for node in spec["nodes"].as_array_mut().into_iter().flatten() {
-                let others = node["addresses"]
-                    .as_array()
-                    .into_iter()
-                    .flatten()
-                    .filter(|it| it["link"] != number)
-                    .cloned();
-                let stated = Some(address(&self.before, &node["name"])).filter(|it| !it.is_null());
-                node["addresses"] = others.chain(stated).collect();
-            }
-        }
-        for (key, value) in earlier(&before, &after, number)? {
-            links::edit_link(spec, number, |link| link[key] = value);
-        }
-        Ok(())
+    fn removes_device(&self) -> bool {
+        self.before.config.quorum.device != self.after.config.quorum.device
     }
 }
 
@@ -241,19 +190,4 @@ fn changes_of_edit<'a>(
         .rfind(is_meant)
         .context("no such change has succeeded; see `kubectl pvecm history`")?;
     Ok(done().filter(|it| it.spec.plan.generation == last.spec.plan.generation).collect())
-}
-
-/// The earlier values of the fields that differ. An omitted field is not managed, so one that had no value
-/// gets corosync's default.
-fn earlier(before: &Value, after: &Value, link: u8) -> anyhow::Result<Vec<(String, Value)>> {
-    let keys = [before, after].into_iter().filter_map(Value::as_object).flat_map(|it| it.keys());
-    let keys: BTreeSet<&String> = keys.filter(|key| before[key] != after[key]).collect();
-    let value = |key: &String| {
-        let known =
-            Some(before[key].clone()).filter(|it| !it.is_null()).or_else(|| default_of(key, link));
-        known.with_context(|| format!(
-            "`{key}` had no value, and corosync derived it from the token timeout; set one with `kubectl pvecm edit`"
-        ))
-    };
-    keys.into_iter().map(|key| Ok((key.clone(), value(key)?))).collect()
 }

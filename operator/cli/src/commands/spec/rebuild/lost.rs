@@ -4,11 +4,14 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
 use pvecm_core::conf::Config;
-use pvecm_crds::PveHost;
-use serde_json::Value;
+use pvecm_crds::cluster::DeviceType;
+use pvecm_crds::outside_copy::OutsideCopy;
+use pvecm_crds::spec::{Coverage, overlay, without_requests};
+use pvecm_crds::{PveClusterSpec, PveHost};
+use serde::de::DeserializeOwned;
 
 use crate::commands::adopt::FormerSpec;
-use crate::commands::import::{Import, use_settings_of_adopt};
+use crate::commands::import::Import;
 use crate::commands::spec::qdevice::Witness;
 use crate::ssh::{Destination, Facts};
 
@@ -18,6 +21,10 @@ pub struct LostCluster {
     /// By their path in the agent's directory `restored`.
     files: BTreeMap<String, String>,
     config: Config,
+    former: Option<FormerSpec>,
+    copy: Option<OutsideCopy>,
+    /// The old management addresses, by node.
+    addresses: BTreeMap<String, String>,
     /// The nodes to rebuild. The first has the restored copy.
     pub nodes: Vec<String>,
 }
@@ -43,7 +50,10 @@ impl LostCluster {
         }
         nodes.retain(|node| !without.contains(node));
         nodes.insert(0, restored.to_owned());
-        Ok(Self { files, config, nodes })
+        let former = read(&files, "cluster.json", restored)?.map(FormerSpec);
+        let copy = read(&files, "settings.json", restored)?;
+        let addresses = read(&files, "addresses.json", restored)?.unwrap_or_default();
+        Ok(Self { files, config, former, copy, addresses, nodes })
     }
 
     /// The name of its `PveCluster`.
@@ -51,13 +61,9 @@ impl LostCluster {
         self.config.cluster_name.as_str().to_ascii_lowercase()
     }
 
-    fn json(&self, file: &str) -> Value {
-        self.files.get(file).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
-    }
-
     /// The login at a node's old management address.
     pub fn address(&self, node: &str) -> Option<Destination> {
-        Destination::root_at(self.json("addresses.json")[node].as_str()?).ok()
+        Destination::root_at(self.addresses.get(node)?).ok()
     }
 
     /// Refuses a machine that cannot be one of the nodes.
@@ -86,16 +92,15 @@ impl LostCluster {
 
     /// The spec may name a witness that corosync.conf lacks, because an odd number of nodes needs none.
     pub fn witness(&self) -> Option<Witness> {
-        let (specified, running) = (
-            &self.json("cluster.json")["spec"]["quorum"]["device"],
-            self.config.quorum.device.as_ref(),
-        );
-        let of_spec = specified["address"].as_str().or(specified["hostRef"]["name"].as_str());
+        let specified = self.former.as_ref().and_then(|former| former.0.spec.device());
+        let running = self.config.quorum.device.as_ref();
+        let of_spec = specified
+            .and_then(|it| it.address.as_deref().or(it.host_ref.as_ref().map(|host| &*host.name)));
         let address = running.and_then(|device| device.host.as_deref()).or(of_spec)?;
         Some(Witness {
             host: Destination::root_at(address).ok()?,
             address: address.parse().ok(),
-            without_agent: specified["type"] != "Managed",
+            without_agent: specified.is_none_or(|device| device.kind != DeviceType::Managed),
         })
     }
 
@@ -104,29 +109,37 @@ impl LostCluster {
         self.config.quorum.device.iter().any(|device| device.algorithm.as_deref() == Some("lms"))
     }
 
-    /// The `PveCluster` without its QDevice. As in `adopt`, the nodes and links are those of corosync.conf.
-    pub fn object(&self, namespace: &str, hosts: &[PveHost]) -> anyhow::Result<Value> {
-        let mut object = Import::of_lost(&self.name(), namespace, &self.files[CONF], hosts)?;
-        let spec = &mut object["spec"];
-        use_settings_of_adopt(spec);
-        if let Ok(former) = serde_json::from_value(self.json("cluster.json")) {
-            FormerSpec(former).restore(spec);
-        }
-        spec["outsideCopy"] = self.json("settings.json");
-        // The authkey is new, and these choices were about the old cluster.
-        for (part, key) in
-            [("quorum", "device"), ("totem", "keyGeneration"), ("repairs", "chosenConfig")]
-        {
-            if let Some(part) = spec.get_mut(part).and_then(Value::as_object_mut) {
-                part.remove(key);
+    /// The spec without its QDevice. As in `adopt`, the nodes and links are those of corosync.conf.
+    pub fn spec(&self, hosts: &[PveHost]) -> anyhow::Result<PveClusterSpec> {
+        let description = Import::of_lost(&self.name(), &self.files[CONF], hosts)?;
+        let mut spec = description.spec().clone();
+        match &self.former {
+            Some(former) => {
+                let stored = without_requests(&former.with_approval())?;
+                spec = overlay(&stored, &description, Coverage::All)?;
             }
+            None => spec.use_settings_of_adopt(),
         }
+        spec.outside_copy.clone_from(&self.copy);
+        spec.quorum = None;
         // The first node of a new cluster keeps its database.
-        let listed = spec["nodes"].as_array().cloned().unwrap_or_default();
-        let entry = |name: &String| listed.iter().find(|node| node["name"] == *name).cloned();
-        spec["nodes"] = self.nodes.iter().filter_map(entry).collect();
-        Ok(object)
+        let entry = |name: &String| spec.nodes.iter().find(|node| node.name == *name).cloned();
+        spec.nodes = self.nodes.iter().filter_map(entry).collect();
+        Ok(spec)
     }
+}
+
+/// A file of the restored copy. One that cannot be read does not count as missing.
+fn read<T: DeserializeOwned>(
+    files: &BTreeMap<String, String>,
+    name: &str,
+    node: &str,
+) -> anyhow::Result<Option<T>> {
+    let parsed = files.get(name).map(|text| serde_json::from_str(text)).transpose();
+    parsed.map_err(|error| {
+        let path = format!("/var/lib/pvecm-agent/restored/{name}");
+        anyhow::anyhow!("cannot read {path} on {node} ({error}); to rebuild without what it has, run `mv {path} /root/` there")
+    })
 }
 
 #[cfg(test)]
@@ -134,7 +147,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::commands::import::tests::GROWN;
     use crate::dialogue::editor::checked;
+    use pvecm_crds::PveCluster;
+    use pvecm_crds::cases::{full_spec, lost_outside_of_corosync};
 
     fn lost(without: &[String]) -> anyhow::Result<LostCluster> {
         let node = |n| {
@@ -163,7 +179,8 @@ mod tests {
     #[test]
     fn the_restored_node_keeps_its_database_and_the_settings_return() {
         let lost = lost(&["n3".to_owned()]).unwrap();
-        let spec = checked(lost.object("pve", &[]).unwrap()).unwrap().value.spec;
+        let spec =
+            checked(json!(PveCluster::new("prod", lost.spec(&[]).unwrap()))).unwrap().value.spec;
         assert_eq!(spec.nodes.iter().map(|node| &node.name).collect::<Vec<_>>(), ["n2", "n1"]);
         assert_eq!((spec.witness(), spec.cluster_name.as_deref()), (None, Some("Prod")));
         assert_eq!(json!(spec.accepted_risks), json!(["SingleLink"]));
@@ -172,6 +189,38 @@ mod tests {
         assert!(
             witness.host.to_string() == "root@10.0.0.9" && !witness.without_agent && lost.has_lms()
         );
+    }
+
+    fn with_kept(text: String) -> anyhow::Result<LostCluster> {
+        let copy = json!(full_spec().outside_copy).to_string();
+        let files = [(CONF, GROWN.to_owned()), ("cluster.json", text), ("settings.json", copy)];
+        LostCluster::new(files.map(|(name, text)| (name.to_owned(), text)).into(), "n1", &[])
+    }
+
+    #[test]
+    fn every_field_returns_but_the_requests_and_the_qdevice() {
+        let lost = with_kept(json!(PveCluster::new("grown", full_spec())).to_string()).unwrap();
+        let mut missing = lost_outside_of_corosync(&json!(lost.spec(&[]).unwrap()));
+        missing.retain(|field| !field.starts_with("spec.quorum.device"));
+        let requests = [
+            "acceptedUses",
+            "nodes[n1].previousName",
+            "repairs.chosenConfig",
+            "repairs.keepCurrent",
+            "repairs.keepLost",
+            "repairs.restoreGuests",
+            "rollout.paused",
+            "totem.keyGeneration",
+        ];
+        assert_eq!(missing, requests.map(|field| format!("spec.{field}")));
+    }
+
+    #[test]
+    fn a_kept_spec_that_cannot_be_read_is_not_taken_for_none() {
+        for text in ["", "{", r#"{"metadata": {}, "spec": {"nodes": 7}}"#] {
+            let error = with_kept(text.to_owned()).map(drop).unwrap_err().to_string();
+            assert!(error.contains("restored/cluster.json on n1"), "{error}");
+        }
     }
 
     #[test]

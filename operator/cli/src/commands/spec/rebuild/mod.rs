@@ -8,11 +8,12 @@ mod lost;
 use anyhow::Context as _;
 use kube::{Api, ResourceExt as _};
 use pvecm_crds::PveCluster;
+use pvecm_crds::cluster::DeviceAlgorithm;
 use pvecm_crds::host::Role;
+use pvecm_crds::spec::file::without_defaults;
 
 use self::lost::LostCluster;
 use super::hosts::{EnrolFlags, Enrolment};
-use super::qdevice::set_device;
 use crate::connection::Connection;
 use crate::dialogue::editor::{Editor, checked};
 use crate::dialogue::flags::ApplyFlags;
@@ -110,10 +111,11 @@ async fn create(
     let logins: Vec<_> = sessions.iter().map(|session| session.destination.clone()).collect();
     let enrolment = enrolment.logged_in(sessions);
     let hosts = enrolment.hosts(&logins, Role::Member, &args.apply, connection).await?;
-    let mut object = lost.object(&editor.namespace, &hosts)?;
-    args.apply.write(&mut object["spec"]);
+    let mut cluster = PveCluster::new(&editor.name, lost.spec(&hosts)?);
+    cluster.metadata.namespace = Some(editor.namespace.clone());
+    args.apply.write(&mut cluster.spec);
     let (client, namespace) = (editor.client.clone(), editor.namespace.clone());
-    let target = Target { client, namespace, file: &checked(object)? };
+    let target = Target { client, namespace, file: &checked(without_defaults(&cluster))? };
     match Box::pin(propose_edit(&target, None, &args.apply)).await? {
         Some(verdict) => Ok(verdict),
         None => refuse!("not applied: the hosts have changed; run the command again"),
@@ -160,10 +162,10 @@ async fn add_qdevice(
     let enrolment = args.enrol.read(connection)?;
     let mut device = Box::pin(witness.set_up(enrolment, editor, &args.apply, connection)).await?;
     if lost.has_lms() {
-        device["algorithm"] = "LMS".into();
+        device.algorithm = Some(DeviceAlgorithm::LMS);
     }
     let proposal = editor.propose(&args.apply, |spec, _| {
-        set_device(spec, &device);
+        spec.set_device(device.clone());
         Ok(())
     });
     Box::pin(proposal).await
