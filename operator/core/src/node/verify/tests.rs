@@ -139,8 +139,8 @@ fn full_restart_checks_the_start_values() {
         ConfText::new(ConfigVersion(version), text)
     };
     let (new, back) = (text(5, "ipv4"), text(6, "ipv4-6"));
-    let (course, back) = (Course::Outage, Some(back));
-    let stage = Stage { course, config: new.clone(), back: back.clone(), ..stage(&[]) };
+    let course = Course::Outage;
+    let stage = Stage { course, config: new.clone(), back: Some(back.clone()), ..stage(&[]) };
     let runs = |conf: &ConfText, started: &str| {
         let mut observed = good();
         observed.disk_conf = Some(file(&conf.text));
@@ -148,7 +148,6 @@ fn full_restart_checks_the_start_values() {
         observed.started = [("totem.ip_version".to_owned(), started.to_owned())].into();
         running_config(&stage, None, &observed)
     };
-    let back = back.unwrap();
     assert_eq!((runs(&new, "ipv4"), runs(&back, "ipv4-6")), (WhichConfig::New, WhichConfig::Back));
     assert_eq!(
         (runs(&new, "ipv4-6"), runs(&back, "ipv4")),

@@ -265,7 +265,7 @@ fn a_hold_of_the_previous_version_is_released() {
 fn a_guest_stays_held_while_its_replica_may_be_the_newer_side() {
     let node = |table: &str| [("local".to_owned(), Listing::parse(table))].into();
     let replica = "local:100/vm-100-disk-0.raw raw images 1073741824 100\n";
-    let mut nodes = std::collections::BTreeMap::from([("n1".to_owned(), node(TABLE))]);
+    let mut nodes = BTreeMap::from([("n1".to_owned(), node(TABLE))]);
     let hold = Restored::new().hold();
     assert!(hold.inventory(&nodes, &[]).obstacles[&101].contains("replica on n2"));
     nodes.insert("n2".to_owned(), node(replica));
