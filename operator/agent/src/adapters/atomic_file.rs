@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 
 use super::archive::entries;
+use crate::host::small_file::Stored;
 use crate::ports::{LedgerStore, MetricsSink};
 
 /// The name prefix of a file or directory that is still being written.
@@ -55,6 +56,11 @@ pub(crate) fn read_optional(path: &Path) -> io::Result<Option<Vec<u8>>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Reads a JSON file that belongs to an adapter.
+pub(crate) fn read_json<T: serde::de::DeserializeOwned>(path: &Path) -> Stored<T> {
+    Stored::parse(path.display(), read_optional(path), |bytes| serde_json::from_slice(&bytes))
 }
 
 /// A world-readable file that is replaced atomically but not synced.

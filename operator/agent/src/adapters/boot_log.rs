@@ -5,7 +5,7 @@ use std::{fs, io};
 
 use pvecm_core::health::last_boot::{JournalEnd, Record};
 
-use super::atomic_file::replace_file;
+use super::atomic_file::{read_json, replace_file};
 use super::services::journalctl;
 use crate::STATE_FOLDER;
 use crate::ports::BootLog;
@@ -25,8 +25,8 @@ fn has_noted_shutdown(state_folder: &Path, boot_id: &str) -> bool {
 }
 
 impl BootLog for RealBootLog {
-    fn load_boot(&self) -> Option<Record> {
-        serde_json::from_slice(&fs::read(path()).ok()?).ok()
+    fn load_boot(&self) -> io::Result<Option<Record>> {
+        read_json(&path()).or_replace_damaged()
     }
 
     fn store_boot(&self, record: &Record) -> io::Result<()> {

@@ -75,17 +75,12 @@ pub struct RealDisk;
 
 impl RealDisk {
     fn path(file: DiskFile) -> (&'static Path, u32) {
-        match file {
-            DiskFile::Conf => (Path::new("/etc/corosync/corosync.conf"), 0o644),
-            DiskFile::TrialConf => (Path::new("/etc/corosync/corosync.conf.trial"), 0o644),
-            DiskFile::Authkey => (Path::new("/etc/corosync/authkey"), 0o400),
-            DiskFile::NewAuthkey => (Path::new("/etc/corosync/authkey.new"), 0o400),
-            DiskFile::OldAuthkey => (Path::new("/etc/corosync/authkey.old"), 0o400),
-            DiskFile::Hosts => (Path::new("/etc/hosts"), 0o644),
-            DiskFile::CheckedDatabase => (Path::new("/run/pvecm-agent.checked-database"), 0o600),
-            DiskFile::CopySettings => (Path::new("/var/lib/pvecm-agent/outside-copy.json"), 0o600),
-            DiskFile::HistorySettings => (Path::new("/var/lib/pvecm-agent/history.json"), 0o600),
-        }
+        let mode = match file {
+            DiskFile::Conf | DiskFile::TrialConf | DiskFile::Hosts => 0o644,
+            DiskFile::Authkey | DiskFile::NewAuthkey | DiskFile::OldAuthkey => 0o400,
+            DiskFile::CheckedDatabase | DiskFile::CopySettings | DiskFile::HistorySettings => 0o600,
+        };
+        (Path::new(file.path()), mode)
     }
 }
 

@@ -8,12 +8,12 @@ use pvecm_core::ids::Digest;
 use pvecm_core::node::succession::EnrolledServer;
 use pvecm_crds::bootstrap::{Bootstrap, SERVER_ADDRESSES_PATH, SERVER_RETIRED_PATH};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use x509_cert::Certificate;
 use x509_cert::der::DecodePem as _;
 
-use super::atomic_file::replace_file;
+use super::atomic_file::{read_json, replace_file};
 use super::services::systemctl_with;
+use crate::host::small_file::Stored;
 use crate::ports::{FileOperation, HostError, LocalServer};
 
 const ENROLLED: &str = "/var/lib/pvecm-agent/server.json";
@@ -51,11 +51,15 @@ pub fn id_of(authority: &str) -> String {
 }
 
 /// The record of the server in a bootstrap file. A file that `enrol` did not install has replaced no server.
-#[must_use]
-pub fn enrolled(bootstrap: &Bootstrap) -> EnrolledServer {
-    let id = id_of(&bootstrap.certificate_authority);
-    let stored = load::<EnrolledServer>(ENROLLED).filter(|stored| stored.id == id);
-    stored.unwrap_or_else(|| EnrolledServer::new(id, bootstrap.server.clone(), 0, None))
+pub fn enrolled(bootstrap: &Bootstrap) -> io::Result<EnrolledServer> {
+    let first = without_predecessor(bootstrap);
+    let stored = read_json::<EnrolledServer>(Path::new(ENROLLED)).or_replace_damaged()?;
+    Ok(stored.filter(|stored| stored.id == first.id).unwrap_or(first))
+}
+
+/// The record of a server that has replaced none.
+pub(crate) fn without_predecessor(bootstrap: &Bootstrap) -> EnrolledServer {
+    EnrolledServer::new(id_of(&bootstrap.certificate_authority), bootstrap.server.clone(), 0, None)
 }
 
 /// Stores the record for [`enrolled`].
@@ -66,16 +70,16 @@ pub fn store_enrolled(server: &EnrolledServer) -> io::Result<()> {
 /// The hosts and ports at which the server may be, the most likely first.
 #[must_use]
 pub fn endpoints(bootstrap: &Bootstrap) -> Vec<(String, u16)> {
-    bootstrap.endpoints(&load::<Vec<IpAddr>>(SERVER_ADDRESSES_PATH).unwrap_or_default())
+    match read_json::<Vec<IpAddr>>(Path::new(SERVER_ADDRESSES_PATH)) {
+        Stored::Found(addresses) => bootstrap.endpoints(&addresses),
+        // The address of the enrolment is the only other one to try.
+        Stored::Missing | Stored::Unreadable(_) | Stored::Damaged(_) => bootstrap.endpoints(&[]),
+    }
 }
 
 /// Stores the addresses for [`endpoints`].
 pub fn store_addresses(addresses: &[IpAddr]) -> io::Result<()> {
     store(SERVER_ADDRESSES_PATH, &addresses)
-}
-
-fn load<T: DeserializeOwned>(path: &str) -> Option<T> {
-    serde_json::from_slice(&fs::read(path).ok()?).ok()
 }
 
 fn store(path: &str, value: &impl Serialize) -> io::Result<()> {

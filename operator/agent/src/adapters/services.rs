@@ -114,7 +114,8 @@ impl Services for Systemd {
     }
 
     fn exit_reason(&self) -> Option<Idle> {
-        let disk = RealDisk.read(DiskFile::Conf).ok().flatten()?;
+        // Both reasons are about one file, so neither is known without it.
+        let Ok(Some(disk)) = RealDisk.read(DiskFile::Conf) else { return None };
         let version = Document::parse(&disk).version().map(|version| version.0);
         // Ignore an exit that happened with a different corosync.conf.
         let with_this =

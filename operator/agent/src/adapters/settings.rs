@@ -48,7 +48,8 @@ impl HostSettings for RealSettings {
         if path == HOSTS {
             return Ok(bytes.as_deref().map(decode));
         }
-        bytes.map(String::from_utf8).transpose().map_err(io::Error::other)
+        let text = bytes.map(String::from_utf8).transpose();
+        text.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
     }
 
     fn list_directory(&self, path: &str) -> Vec<String> {

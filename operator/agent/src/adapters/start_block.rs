@@ -8,8 +8,9 @@ use std::{fs, io};
 use pvecm_core::conf::Document;
 use pvecm_core::node::boot_check::Held;
 
-use super::atomic_file::replace_file;
+use super::atomic_file::{read_json, read_optional, replace_file};
 use crate::STATE_FOLDER;
+use crate::host::small_file::Stored;
 use crate::ports::BlockRecord;
 
 /// The directories for the marker that blocks corosync's start, and for backups of replaced files.
@@ -43,9 +44,18 @@ impl StartBlock {
 
 impl BlockRecord for StartBlock {
     fn reason(&self, disk: &[u8]) -> Option<Held> {
-        let is_held = fs::read(self.file()).is_ok_and(|file| file == disk);
-        let because = fs::read(self.because()).ok().filter(|_| is_held)?;
-        serde_json::from_slice(&because).ok()
+        if read_optional(&self.file()).is_ok_and(|file| file.as_deref() != Some(disk)) {
+            return None;
+        }
+        match read_json(&self.because()) {
+            Stored::Found(held) => Some(held),
+            Stored::Missing => None,
+            // The block stays until a quorate member lists this host, or a node has a newer file.
+            Stored::Unreadable(error) | Stored::Damaged(error) => Some(Held {
+                version: Document::parse(disk).version()?,
+                because: format!("an earlier boot check has blocked it, and {error}"),
+            }),
+        }
     }
 
     /// Writes the copy of corosync.conf last, because its presence is what blocks corosync's start.

@@ -3,7 +3,7 @@
 //! That token is bound to an empty Secret, and the API server rejects it when the Secret is gone.
 //! Files from an older plugin have an unbound token, which stays valid until it expires.
 
-use std::fs;
+use std::io;
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -16,7 +16,8 @@ use pvecm_crds::bootstrap::{Bootstrap, account_name};
 use serde_json::Value;
 
 use super::call::in_time;
-use crate::adapters::replace_file;
+use crate::adapters::{read_optional, replace_file};
+use crate::host::small_file::Stored;
 
 /// The state file with the current token.
 pub(crate) const TOKEN: &str = "token";
@@ -34,11 +35,14 @@ fn secret_uid(token: &str) -> Option<String> {
 }
 
 /// The token to use with a bootstrap file: the agent's own if it has revoked the file's.
-#[must_use]
-pub fn usable_token(state: &Path, bootstrap: &Bootstrap) -> String {
-    let read = |name: &str| fs::read_to_string(state.join(name)).ok();
-    let is_revoked = secret_uid(&bootstrap.token).is_some_and(|uid| read(REVOKED) == Some(uid));
-    read(TOKEN).filter(|_| is_revoked).unwrap_or_else(|| bootstrap.token.clone())
+pub fn usable_token(state: &Path, bootstrap: &Bootstrap) -> io::Result<String> {
+    let read = |name: &str| {
+        let path = state.join(name);
+        Stored::parse(path.display(), read_optional(&path), String::from_utf8).or_replace_damaged()
+    };
+    let uid = secret_uid(&bootstrap.token);
+    let own = if uid.is_some() && read(REVOKED)? == uid { read(TOKEN)? } else { None };
+    Ok(own.unwrap_or_else(|| bootstrap.token.clone()))
 }
 
 /// Revokes the file's token. The agent's own token must already be stored in `state`.
@@ -72,6 +76,8 @@ pub(super) async fn revoke(
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use serde_json::json;
 
     use super::*;
@@ -89,11 +95,14 @@ mod tests {
         let state = tempfile::tempdir().unwrap();
         fs::write(state.path().join(TOKEN), "own").unwrap();
         let unbound = bootstrap(&json!({}));
-        assert_eq!(usable_token(state.path(), &unbound), unbound.token);
+        assert_eq!(usable_token(state.path(), &unbound).unwrap(), unbound.token);
         fs::write(state.path().join(REVOKED), "u-1").unwrap();
-        assert_eq!(usable_token(state.path(), &bound("u-1")), "own");
+        assert_eq!(usable_token(state.path(), &bound("u-1")).unwrap(), "own");
         for file in [bound("u-2"), unbound] {
-            assert_eq!(usable_token(state.path(), &file), file.token);
+            assert_eq!(usable_token(state.path(), &file).unwrap(), file.token);
         }
+        fs::remove_file(state.path().join(REVOKED)).unwrap();
+        fs::create_dir(state.path().join(REVOKED)).unwrap();
+        assert!(usable_token(state.path(), &bound("u-1")).is_err(), "it may be revoked");
     }
 }

@@ -59,7 +59,7 @@ pub fn client(bootstrap: &Bootstrap, bootstrap_path: &Path) -> anyhow::Result<Cl
     let state = Path::new(STATE_FOLDER);
     let (authority, token) = (state.join(AUTHORITY), state.join(TOKEN));
     if is_newer(bootstrap_path) {
-        replace_file(&token, usable_token(state, bootstrap).as_bytes(), 0o600)?;
+        replace_file(&token, usable_token(state, bootstrap)?.as_bytes(), 0o600)?;
         replace_file(&authority, bootstrap.certificate_authority.as_bytes(), 0o644)?;
     }
     let authority = fs::read_to_string(&authority)
@@ -79,7 +79,7 @@ pub fn renewed(bootstrap: &Bootstrap, bootstrap_path: &Path) -> Bootstrap {
     let mut now = bootstrap.clone();
     let stored = |name: &str| fs::read_to_string(Path::new(STATE_FOLDER).join(name)).ok();
     if is_newer(bootstrap_path) {
-        now.token = usable_token(Path::new(STATE_FOLDER), bootstrap);
+        now.token = usable_token(Path::new(STATE_FOLDER), bootstrap).unwrap_or(now.token);
     } else {
         now.token = stored(TOKEN).unwrap_or(now.token);
         now.certificate_authority = stored(AUTHORITY).unwrap_or(now.certificate_authority);

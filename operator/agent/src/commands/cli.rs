@@ -247,8 +247,13 @@ fn new_agent(bootstrap: Option<&Bootstrap>) -> anyhow::Result<Agent> {
         return Ok(Agent::new(host, name, identity, key, ledger_file).without_server());
     };
     identity.has_server_on_node = bootstrap.has_server_on_node();
+    // The agent has to run, and has to notice a successor of its server.
+    let enrolled = server::enrolled(bootstrap).unwrap_or_else(|error| {
+        tracing::warn!(%error, "the servers that the present one has replaced are unknown");
+        server::without_predecessor(bootstrap)
+    });
     Ok(Agent::new(host, bootstrap.host.clone(), identity, key, ledger_file)
-        .with_server(server::enrolled(bootstrap), Arc::new(InstalledServer))
+        .with_server(enrolled, Arc::new(InstalledServer))
         .arming_after(Duration::from_secs(bootstrap.arm_after_seconds.into())))
 }
 

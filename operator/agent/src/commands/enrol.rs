@@ -51,7 +51,7 @@ impl Enrol {
         let bootstrap = read(&text(&self.file)?, &hostname(), self.other_name)?;
         refuse_old_disk().await?;
         // The agent revokes a file's token, so the same file works again only with the agent's own.
-        let token = api::usable_token(Path::new(STATE_FOLDER), &bootstrap);
+        let token = api::usable_token(Path::new(STATE_FOLDER), &bootstrap)?;
         let tried = Bootstrap { token, ..bootstrap.clone() };
         let ConnectivityInfo { host: _, lacks } = reach(&tried).await.map_err(unchanged)?;
         if !lacks.is_empty() {
@@ -94,7 +94,7 @@ async fn refuse_old_disk() -> anyhow::Result<()> {
 /// Records which server the new one replaces, and retires that server if it runs on this host.
 fn record_server(new: &Bootstrap, replaced: Option<&Bootstrap>) -> anyhow::Result<()> {
     let (id, now) = (server::id_of(&new.certificate_authority), jiff::Timestamp::now().as_second());
-    let former = server::enrolled(replaced.unwrap_or(new));
+    let former = server::enrolled(replaced.unwrap_or(new))?;
     let record = EnrolledServer::new(id, new.server.clone(), now, Some(former));
     server::store_enrolled(&record).context("cannot record the server")?;
     if InstalledServer.id().is_some_and(|local| record.replaced.contains(&local)) {

@@ -14,6 +14,7 @@ use crate::host::job::Job;
 use crate::host::saved_files::capture::{Capture, Peers};
 use crate::host::saved_files::document::{Document, Peer, Rank};
 use crate::host::saved_files::store;
+use crate::host::small_file::Stored;
 use crate::ports::{Host, HostError};
 
 const INTERVAL: Duration = Duration::from_secs(30);
@@ -95,8 +96,12 @@ fn peers(env: &Env) -> Peers {
     Some(peers)
 }
 
+/// A document that cannot be used is not announced, so another agent sends its copy.
 fn load(host: &Host, node: &NodeName) -> Option<(Rank, String)> {
-    let (document, text) = store::load(host, &store::path(node.as_str()))?;
+    let (document, text) = match store::load(host, &store::path(node.as_str())) {
+        Stored::Found(found) => found,
+        Stored::Missing | Stored::Unreadable(_) | Stored::Damaged(_) => return None,
+    };
     (document.node == *node).then(|| (document.rank(&text), text))
 }
 

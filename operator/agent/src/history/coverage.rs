@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::store::{Gap, State};
+use crate::host::small_file::{self, Stored};
 use crate::ports::{Host, Note};
 
 /// The agent looks every two seconds. After this time without a look, it was stopped or cut off.
@@ -39,10 +40,11 @@ impl State {
     /// Notes a gap before the next batch, unless the history has looked recently.
     pub(super) fn note_gap(&mut self, host: &Host) {
         let to_secs = host.clock.time().as_second();
-        let note = host.notes.read_note(Note::HistorySeen);
-        let seen_secs: Option<i64> = note.and_then(|bytes| serde_json::from_slice(&bytes).ok());
-        // A boot removes the note.
-        let from_secs = seen_secs.unwrap_or(self.tip.mtime);
+        let from_secs = match small_file::read_json(host, Note::HistorySeen) {
+            Stored::Found(seen_secs) => seen_secs,
+            // A boot removes the note. The last write is no later than the last look.
+            Stored::Missing | Stored::Unreadable(_) | Stored::Damaged(_) => self.tip.mtime,
+        };
         if to_secs.abs_diff(from_secs) <= LONGEST_PAUSE_SECS {
             return;
         }

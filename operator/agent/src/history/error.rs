@@ -10,6 +10,12 @@ pub enum HistoryError {
     /// The spec has switched it off.
     #[error("`spec.fileHistory.enabled` is false")]
     Off,
+    /// Its bounds are unknown.
+    #[error(
+        "{0}; the agent rewrites that file once it reaches its server. Without a server, correct it, or \
+         delete it to get the default bounds"
+    )]
+    Settings(#[source] io::Error),
     /// The history leaves the last free space to pmxcfs.
     #[error(
         "the file system of /var/lib/pvecm-agent has less than {0} MiB free; free some space there"

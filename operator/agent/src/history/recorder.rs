@@ -111,13 +111,15 @@ impl Recorder {
 
     /// What a store that exists has found, without a write to it.
     pub fn read_report(host: &Host) -> HistoryReport {
-        if bounds(host).is_none() || !host.history.has_database() {
+        let bounds = bounds(host);
+        if matches!(bounds, Err(HistoryError::Off)) || !host.history.has_database() {
             return HistoryReport::default();
         }
         let losses =
             Store::open_existing(host).map_or(Ok(Vec::new()), |store| Ok(store?.losses()?));
         let read = || host.history.snapshot().map(drop).map_err(HistoryError::Database);
-        let obstacle = check_space(host).and_then(|()| check_log(host)).and_then(|()| read()).err();
+        let checked = bounds.and_then(|_| check_space(host)).and_then(|()| check_log(host));
+        let obstacle = checked.and_then(|()| read()).err();
         let failure = losses.as_ref().err().or(obstacle.as_ref()).map(HistoryError::to_string);
         let lost = losses.into_iter().flatten().map(|loss| loss.write).collect();
         HistoryReport { lost, failure, database: None }
@@ -126,7 +128,10 @@ impl Recorder {
     /// The same for the causes of its lost writes.
     pub fn read_details(host: &Host) -> LossDetails {
         let read = |store: Store| Some(details(&store.losses().ok()?, &store.state().ok()?));
-        let store = bounds(host).and_then(|_| Store::open_existing(host)?.ok());
+        if matches!(bounds(host), Err(HistoryError::Off)) {
+            return LossDetails::default();
+        }
+        let store = Store::open_existing(host).and_then(Result::ok);
         store.and_then(read).unwrap_or_default()
     }
 
@@ -150,7 +155,7 @@ impl Recorder {
         surroundings: &Surroundings,
         cause: Cause,
     ) -> Result<bool, HistoryError> {
-        let bounds = bounds(host).ok_or(HistoryError::Off)?;
+        let bounds = bounds(host)?;
         self.load_if_outdated(host)?;
         if !surroundings.is_mounted {
             return Ok(false);

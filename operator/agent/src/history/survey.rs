@@ -15,6 +15,7 @@ use super::coverage::Coverage;
 use super::store::Store;
 use super::surroundings::Surroundings;
 use crate::host::observe::observe_without_files;
+use crate::host::small_file::{self, Stored};
 use crate::ports::{ConfLock, Host, Note};
 
 /// A question ends by itself, so that a restore that was killed leaves no guest locked.
@@ -67,8 +68,13 @@ impl std::fmt::Debug for GuestLocks {
     }
 }
 
+/// A note that cannot be used is as safe as a missing one: the nodes count as unknown, and their locks
+/// as lost.
 fn read<T: DeserializeOwned>(host: &Host, note: Note) -> Option<T> {
-    serde_json::from_slice(&host.notes.read_note(note)?).ok()
+    match small_file::read_json(host, note) {
+        Stored::Found(value) => Some(value),
+        Stored::Missing | Stored::Unreadable(_) | Stored::Damaged(_) => None,
+    }
 }
 
 impl Question {
@@ -89,7 +95,7 @@ impl Question {
         answer.running = host.guests.running_guests();
         answer.destroyed = host.guests.destroyed_guests();
         let state = Store::open_existing(host).and_then(|store| store.ok()?.state().ok());
-        let is_on = super::settings::bounds(host).is_some();
+        let is_on = super::settings::bounds(host).is_ok();
         answer.history = state.filter(|_| is_on).map(|state| state.coverage());
         (answer, locks)
     }

@@ -26,7 +26,7 @@ use crate::host::inspect::inspect;
 use crate::host::observe::observe;
 use crate::kinds::rehearsal::rehearse;
 use crate::ports::{Content, DiskFile, FileHistory as _, Host};
-use crate::testing::{Database, FakeHost};
+use crate::testing::{Database, FakeHost, Fault};
 
 const CONF: &str = "totem {\ncluster_name: c\nconfig_version: 1\nversion: 2\n}\n\
     quorum {\nprovider: corosync_votequorum\n}\nnodelist {\n\
@@ -543,7 +543,6 @@ fn a_lost_write_that_a_release_found_is_reported_and_restored() {
     }
 }
 
-/// Unreadable settings count as the defaults, under which a longer history would be pruned.
 #[test]
 fn the_settings_that_a_release_stored_stay_in_effect() {
     for release in HISTORY_RELEASES {
@@ -553,4 +552,35 @@ fn the_settings_that_a_release_stored_stay_in_effect() {
         let bounds = settings::bounds(&host).unwrap();
         assert_eq!((bounds.max_age_secs, bounds.max_size_mib), (90 * 86_400, 512));
     }
+}
+
+#[test]
+fn settings_that_cannot_be_used_stop_the_history_and_prune_nothing() {
+    for is_damaged in [true, false] {
+        let mut node = Node::new();
+        let host = node.fake.host();
+        host.disk.replace(DiskFile::HistorySettings, br#"{"maxAgeDays":90}"#).unwrap();
+        for text in ["old", "new"] {
+            node.write(GUEST, text);
+            node.poll();
+        }
+        if is_damaged {
+            host.disk.replace(DiskFile::HistorySettings, b"{").unwrap();
+        } else {
+            node.fake.world().inject(Fault::Unreadable(DiskFile::HistorySettings));
+        }
+        node.fake.world().millis += 40 * DAY_MS;
+        let failure = node.poll().failure;
+        assert_eq!(node.store().versions(GUEST).unwrap().len(), 2);
+        assert!(failure.as_ref().is_some_and(|it| it.contains("history.json")), "{failure:?}");
+        assert_eq!(Recorder::read_report(&host).failure, failure);
+    }
+}
+
+#[test]
+fn the_spec_replaces_damaged_settings_also_with_the_defaults() {
+    let host = FakeHost::fresh().host();
+    host.disk.replace(DiskFile::HistorySettings, b"{").unwrap();
+    settings::write(&host, pvecm_crds::cluster::FileHistory::default()).unwrap();
+    assert_eq!(host.disk.read(DiskFile::HistorySettings).unwrap().unwrap(), b"{}");
 }

@@ -16,6 +16,7 @@ use pvecm_core::protocol::Attempt;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::host::small_file;
 use crate::ports::{BootTime, DiskFile, FileOperation, Host, HostError, Unit};
 
 pub(crate) const REQUEST: &str = "/var/lib/pvecm-agent/host-edit.json";
@@ -71,8 +72,7 @@ enum EditError {
 }
 
 pub(crate) fn load<T: DeserializeOwned>(host: &Host, path: &str) -> Result<Option<T>, HostError> {
-    let parse = |text: Option<String>| Ok(text.as_deref().map(serde_json::from_str).transpose()?);
-    host.settings.read_text(path).and_then(parse).map_err(FileOperation::Read.of(path))
+    Ok(small_file::read_json(host, path).or_fail()?)
 }
 
 pub(crate) fn store(host: &Host, path: &str, value: &impl Serialize) -> Result<(), HostError> {

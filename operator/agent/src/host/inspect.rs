@@ -21,6 +21,7 @@ use pvecm_core::pve::ha::{Unreached, unreached};
 use pvecm_core::pve::outside_copy::hold::GUESTS_HELD;
 use pvecm_core::pve::references::ReferenceKind;
 
+use crate::host::observe::may_have_authkey;
 use crate::host::outside_copy::settings;
 use crate::host::paths::{PathError, PathRequest, asks, measured};
 use crate::ports::{
@@ -125,6 +126,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
 
 /// Reads the daemons' preconditions, and the evidence of those that do not run.
 fn inspect_daemons(host: &Host, state: &HostState, found: &mut Inspection) {
+    found.is_authkey_unreadable = state.authkey.is_none() && may_have_authkey(host);
     let mut programs = vec![(Program::Pmxcfs, state.mounted)];
     if state.disk_conf.is_some() || state.pmxcfs_conf.is_some() {
         programs.push((Program::Corosync, state.corosync.is_some()));

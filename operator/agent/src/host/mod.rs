@@ -21,5 +21,6 @@ pub(crate) mod pveproxy;
 pub(crate) mod saved_files;
 pub(crate) mod server_log;
 pub(crate) mod silence;
+pub(crate) mod small_file;
 pub(crate) mod trials;
 pub(crate) mod used_ids;

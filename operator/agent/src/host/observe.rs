@@ -12,6 +12,7 @@ use pvecm_core::situation::host_faults::NodeDirectories;
 use zeroize::Zeroizing;
 
 use crate::host::inventory::read_inventory;
+use crate::host::small_file::{self, Stored};
 use crate::ports::{CorosyncView, DiskFile, Host, Source, Unit, Votes};
 
 /// An observation that has waited for no source beyond its deadline.
@@ -103,7 +104,7 @@ fn with_local_facts(host: &Host, cluster: HostState) -> HostState {
     HostState {
         // If the list cannot be read, the import runs and reports the error.
         has_staged_files: !host.guest_files.staged().is_ok_and(|files| files.is_empty()),
-        disk_conf: found(host.disk.read(DiskFile::Conf)),
+        disk_conf: local_conf(host).map(ConfFile::from),
         running_conf: None,
         authkey: fingerprint(host, DiskFile::Authkey),
         root_key: host.trust.root_key(),
@@ -120,10 +121,34 @@ fn with_local_facts(host: &Host, cluster: HostState) -> HostState {
     }
 }
 
-/// Returns the fingerprint of a key file, or `None` if it is missing or unreadable.
+/// The bytes of /etc/corosync/corosync.conf. A file that cannot be read is reported as empty, and so
+/// as invalid. Without any file, the host would count as standalone.
+pub(crate) fn local_conf(host: &Host) -> Option<Vec<u8>> {
+    match small_file::read(host, DiskFile::Conf) {
+        Stored::Found(bytes) => Some(bytes),
+        Stored::Missing => None,
+        Stored::Unreadable(_) | Stored::Damaged(_) => Some(Vec::new()),
+    }
+}
+
+pub(crate) fn read_fingerprint(host: &Host, file: DiskFile) -> Stored<Fingerprint> {
+    small_file::read_with(host, file, |key| {
+        std::io::Result::Ok(Fingerprint::of(&Zeroizing::new(key)))
+    })
+}
+
+/// Whether an observation without an authkey may be wrong, because the file cannot be read.
+pub(crate) fn may_have_authkey(host: &Host) -> bool {
+    read_fingerprint(host, DiskFile::Authkey).is_unknown()
+}
+
+/// The fingerprint of a key that corosync can use. `None` does not prove that the key is gone.
 #[must_use]
 pub fn fingerprint(host: &Host, file: DiskFile) -> Option<Fingerprint> {
-    host.disk.read(file).ok().flatten().map(|key| Fingerprint::of(&Zeroizing::new(key)))
+    match read_fingerprint(host, file) {
+        Stored::Found(fingerprint) => Some(fingerprint),
+        Stored::Missing | Stored::Unreadable(_) | Stored::Damaged(_) => None,
+    }
 }
 
 /// Returns the inventory of each listed node that is not a member. Returns none without quorum, as

@@ -13,6 +13,7 @@ use pvecm_core::situation::rehearsal::AddressMove;
 
 use super::trust::announce_address;
 use crate::host::paths::any_answers;
+use crate::host::small_file;
 use crate::ports::{DiskFile, Host, InterfaceAddress, NetworkPath, Reach};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::host_edit::{edit, state, within};
@@ -86,14 +87,15 @@ fn own(host: &Host, address: IpAddr) -> Option<InterfaceAddress> {
     host.machine.addresses().into_iter().find(|it| it.ip() == Some(address))
 }
 
-fn config(host: &Host) -> Option<Config> {
-    Config::parse(&host.disk.read(DiskFile::Conf).ok()??).ok()
+/// Fails if the links and the witness are unknown, because an edit could cut them off.
+fn config(host: &Host) -> Result<Option<Config>, StageError> {
+    Ok(small_file::read_with(host, DiskFile::Conf, |bytes| Config::parse(&bytes)).or_fail()?)
 }
 
 /// corosync.conf may have a name for the address, which only this host can resolve.
-fn check_not_linked(host: &Host, addresses: &[IpAddr]) -> Result<(), EditRefusal> {
+fn check_not_linked(host: &Host, addresses: &[IpAddr]) -> Result<(), StageError> {
     for (link, text) in
-        config(host).into_iter().flat_map(|it| it.nodes).flat_map(|node| node.addresses)
+        config(host)?.into_iter().flat_map(|it| it.nodes).flat_map(|node| node.addresses)
     {
         let resolved = text
             .parse()
@@ -102,7 +104,8 @@ fn check_not_linked(host: &Host, addresses: &[IpAddr]) -> Result<(), EditRefusal
             return Err(EditRefusal::InUse {
                 what: address.to_string(),
                 users: vec![format!("link {link}")],
-            });
+            }
+            .into());
         }
     }
     Ok(())
@@ -193,7 +196,7 @@ fn reaches(
 
 /// Opens new connections, because an existing one says nothing about the new routes.
 async fn reaches_servers(host: &Host) -> Result<(), StageError> {
-    let witness = config(host).and_then(|config| config.quorum.device?.host?.parse().ok());
+    let witness = config(host)?.and_then(|config| config.quorum.device?.host?.parse().ok());
     let witness = Vec::from_iter(witness.map(|ip| SocketAddr::new(ip, QNETD_PORT)));
     for (what, addresses) in
         [("the API server", &host.settings.api_server()), ("the witness", &witness)]

@@ -123,6 +123,8 @@ impl Exchange {
             return Ok(key);
         }
         if key == Key::New && lies != Some(keys.old) {
+            // A key that cannot be read has not been replaced.
+            read(host, DiskFile::Authkey)?;
             return Err(StageError::AuthkeyReplacedOutside);
         }
         let bytes = read(host, file)?.filter(|bytes| Fingerprint::of(bytes) == wanted);

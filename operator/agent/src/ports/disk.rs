@@ -27,6 +27,22 @@ pub enum DiskFile {
     HistorySettings,
 }
 
+impl DiskFile {
+    pub(crate) const fn path(self) -> &'static str {
+        match self {
+            Self::Conf => "/etc/corosync/corosync.conf",
+            Self::TrialConf => "/etc/corosync/corosync.conf.trial",
+            Self::Authkey => "/etc/corosync/authkey",
+            Self::NewAuthkey => "/etc/corosync/authkey.new",
+            Self::OldAuthkey => "/etc/corosync/authkey.old",
+            Self::Hosts => "/etc/hosts",
+            Self::CheckedDatabase => "/run/pvecm-agent.checked-database",
+            Self::CopySettings => "/var/lib/pvecm-agent/outside-copy.json",
+            Self::HistorySettings => "/var/lib/pvecm-agent/history.json",
+        }
+    }
+}
+
 /// A file that a repair replaces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rejected {

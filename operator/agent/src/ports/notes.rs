@@ -15,10 +15,21 @@ pub enum Note {
     Copy,
 }
 
+impl Note {
+    pub(crate) const fn path(self) -> &'static str {
+        match self {
+            Self::Question => "/run/pvecm-agent/notes/question.json",
+            Self::Answers => "/run/pvecm-agent/notes/answers.json",
+            Self::HistorySeen => "/run/pvecm-agent/notes/history-seen.json",
+            Self::Copy => "/run/pvecm-agent/notes/outside-copy.json",
+        }
+    }
+}
+
 /// Keeps notes until the host shuts down.
 pub trait Notes: Send + Sync {
-    /// `None` if there is none, or it cannot be read.
-    fn read_note(&self, note: Note) -> Option<Vec<u8>>;
+    /// `None` if there is none.
+    fn read_note(&self, note: Note) -> io::Result<Option<Vec<u8>>>;
     /// Replaces a note.
     fn write_note(&self, note: Note, bytes: &[u8]) -> io::Result<()>;
 }

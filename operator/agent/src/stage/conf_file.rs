@@ -14,6 +14,7 @@ use pvecm_core::node::verify::{must_stay, which};
 use pvecm_core::protocol::WhichConfig;
 
 use super::error::StageError;
+use crate::host::small_file::{self, Stored};
 use crate::ports::{ConfLock, DiskFile, FileOperation, Host, Unit};
 
 /// Replaces the configuration from before the stage (the parent) with the stage's.
@@ -74,7 +75,11 @@ pub async fn write_back(
 /// such a file from the other members.
 fn later_on_disk(host: &Host, stage: &Stage) -> Option<ConfigVersion> {
     let last = stage.back.as_ref().unwrap_or(&stage.config).version;
-    let bytes = host.disk.read(DiskFile::Conf).ok()??;
+    let bytes = match small_file::read(host, DiskFile::Conf) {
+        Stored::Found(bytes) => bytes,
+        // A bad disk must not hold up a rollback, which compares /etc/pve under its lock.
+        Stored::Missing | Stored::Unreadable(_) | Stored::Damaged(_) => return None,
+    };
     Document::parse(&bytes).version().filter(|version| *version > last)
 }
 
@@ -147,7 +152,7 @@ pub fn install(host: &Host, bytes: &[u8]) -> io::Result<()> {
 /// Writes the local file unless the disk has it already, as after a boot check that fetched it. A
 /// needless write could replace a newer file that pmxcfs delivers at the same moment.
 pub fn install_if_different(host: &Host, bytes: &[u8]) -> io::Result<()> {
-    let is_there = host.disk.read(DiskFile::Conf).ok().flatten().as_deref() == Some(bytes);
+    let is_there = small_file::read(host, DiskFile::Conf).is(bytes);
     if is_there { Ok(()) } else { install(host, bytes) }
 }
 

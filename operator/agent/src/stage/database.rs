@@ -14,6 +14,7 @@ use super::error::StageError;
 use crate::host::catalog::keep_storage_keys;
 use crate::host::guest_import;
 use crate::host::inventory::read_inventory;
+use crate::host::small_file::{self, Stored};
 use crate::ports::{DiskFile, FileOperation, Host, Unit};
 
 /// pmxcfs clears the write bit only after it has noticed that corosync is gone.
@@ -61,8 +62,8 @@ fn stamp(host: &Host) -> Option<Vec<u8>> {
 
 /// Checks the database of a host that has left the cluster, unless it is as [`stop_and_check`] left it.
 pub(crate) async fn check_before_leaving(host: &Host) -> Result<(), StageError> {
-    let checked = host.disk.read(DiskFile::CheckedDatabase).ok().flatten();
-    if checked.is_some() && checked == stamp(host) {
+    let checked = small_file::read(host, DiskFile::CheckedDatabase);
+    if matches!(checked, Stored::Found(checked) if stamp(host).as_ref() == Some(&checked)) {
         return Ok(());
     }
     refuse_guests(host, &with_database(host, read).await?.guests).await

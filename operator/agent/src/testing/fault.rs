@@ -2,7 +2,7 @@
 
 use pvecm_core::pve::references::ReferenceKind;
 
-use crate::ports::Source;
+use crate::ports::{DiskFile, Source};
 
 /// A fault that lasts until the test clears it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,6 +45,10 @@ pub enum Fault {
     ReferencesUnwritable(ReferenceKind),
     /// Writes to corosync's local files fail.
     DiskFull,
+    /// Reads of this file fail.
+    Unreadable(DiskFile),
+    /// Reads of the file at this path fail.
+    PathUnreadable(&'static str),
     /// Writes to the authkey fail.
     AuthkeyUnwritable,
     /// The database cannot be copied.

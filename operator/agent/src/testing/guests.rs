@@ -84,10 +84,10 @@ impl Guests for FakeHost {
 }
 
 impl Notes for FakeHost {
-    fn read_note(&self, note: Note) -> Option<Vec<u8>> {
+    fn read_note(&self, note: Note) -> io::Result<Option<Vec<u8>>> {
         let processes = &self.world().processes;
         let written = processes.notes.get(&note).cloned();
-        if note == Note::Answers { written.or_else(|| processes.answers()) } else { written }
+        Ok(if note == Note::Answers { written.or_else(|| processes.answers()) } else { written })
     }
     fn write_note(&self, note: Note, bytes: &[u8]) -> io::Result<()> {
         self.world().processes.notes.insert(note, bytes.to_vec());

@@ -163,8 +163,8 @@ impl Trials for FakeHost {
 }
 
 impl BootLog for FakeHost {
-    fn load_boot(&self) -> Option<Record> {
-        self.world().health.boot.clone()
+    fn load_boot(&self) -> std::io::Result<Option<Record>> {
+        Ok(self.world().health.boot.clone())
     }
     fn store_boot(&self, record: &Record) -> std::io::Result<()> {
         self.world().health.boot = Some(record.clone());

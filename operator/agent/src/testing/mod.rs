@@ -248,6 +248,9 @@ impl World {
 
 impl Disk for FakeHost {
     fn read(&self, file: DiskFile) -> io::Result<Option<Vec<u8>>> {
+        if self.world().has(Fault::Unreadable(file)) {
+            return Err(nix::Error::EIO.into());
+        }
         Ok(self.world().disk.get(&file).cloned())
     }
     fn replace(&self, file: DiskFile, bytes: &[u8]) -> io::Result<()> {

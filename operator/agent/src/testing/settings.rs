@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use pvecm_core::net::host_files::KernelStep;
 use pvecm_core::situation::uses::Table;
 
-use super::{FakeHost, failure};
+use super::{FakeHost, Fault, failure};
 use crate::ports::{FileMetadata, HostError, HostSettings};
 
 impl HostSettings for FakeHost {
@@ -14,6 +14,10 @@ impl HostSettings for FakeHost {
         false
     }
     fn read_text(&self, path: &str) -> io::Result<Option<String>> {
+        let is_hit = |fault: &Fault| matches!(fault, Fault::PathUnreadable(it) if *it == path);
+        if self.world().faults.iter().any(is_hit) {
+            return Err(nix::Error::EIO.into());
+        }
         Ok(self.world().own_files.get(path).filter(|text| !text.is_empty()).cloned())
     }
     fn list_directory(&self, path: &str) -> Vec<String> {

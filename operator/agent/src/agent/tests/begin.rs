@@ -4,14 +4,8 @@ use pvecm_crds::PveChange;
 
 use super::*;
 
-/// After a purge and reinstallation, change numbers restart, so an old backup may have this
-/// attempt's name.
-#[test]
-fn starting_a_stage_renames_an_old_backup_with_the_same_name() {
-    let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
-    let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
-    fake.world().database_copy = Some((attempt, None));
-    let mut agent = agent_on(&fake, "n1", empty_ledger());
+fn begins_a_reload(fake: &FakeHost) -> Agent {
+    let mut agent = agent_on(fake, "n1", empty_ledger());
     let config = json!({"version": 1, "digest": Digest::of(b"").to_string(), "text": ""});
     let change = json!({
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-1"},
@@ -31,6 +25,25 @@ fn starting_a_stage_renames_an_old_backup_with_the_same_name() {
     agent.on_api(ApiUpdate::Changes(changes.into()));
     agent.observe().unwrap();
     agent.step().unwrap();
+    agent
+}
+
+/// The rollback of a new cluster deletes a key that the host did not have before.
+#[test]
+fn an_authkey_that_cannot_be_read_counts_as_the_hosts_own() {
+    let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
+    fake.world().inject(Fault::Unreadable(DiskFile::Authkey));
+    assert!(begins_a_reload(&fake).ledger_file.ledger().pending.as_ref().unwrap().had_authkey);
+}
+
+/// After a purge and reinstallation, change numbers restart, so an old backup may have this
+/// attempt's name.
+#[test]
+fn starting_a_stage_renames_an_old_backup_with_the_same_name() {
+    let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
+    let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
+    fake.world().database_copy = Some((attempt, None));
+    let agent = begins_a_reload(&fake);
     assert_eq!(
         agent.ledger_file.ledger().pending.as_ref().map(|pending| pending.attempt),
         Some(attempt)

@@ -139,3 +139,32 @@ async fn reports_a_manual_separation_until_the_cluster_releases_the_host() {
     is_reported(None);
     assert!(agent.ledger_file.ledger().node_addresses.is_empty());
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_authkey_that_cannot_be_read_is_not_given_up() {
+    let fake = FakeHost::fresh();
+    fake.world().disk.insert(DiskFile::Authkey, b"key".to_vec());
+    let report_of_new_agent = |stored: Option<PveHostStatus>| {
+        let mut agent = agent_on(&fake, "n1", empty_ledger());
+        let (out, published) = watch::channel(None);
+        deliver(&mut agent, stored);
+        agent.observe().unwrap();
+        agent.report(&out, None);
+        published.borrow().clone().unwrap()
+    };
+    let before = report_of_new_agent(None);
+    assert!(before.authkey.is_some());
+    fake.world().inject(Fault::Unreadable(DiskFile::Authkey));
+    assert_eq!(report_of_new_agent(Some(before.clone())).authkey, before.authkey);
+    fake.world().clear(Fault::Unreadable(DiskFile::Authkey));
+    fake.world().disk.remove(&DiskFile::Authkey);
+    assert_eq!(report_of_new_agent(Some(before)).authkey, None);
+}
+
+#[test]
+fn a_corosync_conf_that_cannot_be_read_is_not_missing() {
+    let fake = FakeHost::fresh();
+    fake.world().inject(Fault::Unreadable(DiskFile::Conf));
+    let file = observe(&fake.host()).disk_conf;
+    assert!(file.is_some_and(|file| file.config().is_none()));
+}

@@ -24,6 +24,7 @@ use crate::adapters::{FileStore, StartBlock};
 use crate::history::recorder::Recorder;
 use crate::host::ledger_file::LedgerFile;
 use crate::host::no_server;
+use crate::host::small_file;
 use crate::kinds::rename;
 use crate::ports::{BlockRecord, DiskFile, Host};
 use crate::stage::conf_file;
@@ -136,7 +137,7 @@ fn newer_file_while_running(
     said.retain(|said| said.weight != Weight::Alone);
     let Verdict::Refresh(newer) = own.decide(&said, None) else { return None };
     let is_quorate = host.corosync.view().is_some_and(|corosync| corosync.quorate);
-    let is_unchanged = host.disk.read(DiskFile::Conf).ok().flatten().as_deref() == Some(disk);
+    let is_unchanged = small_file::read(host, DiskFile::Conf).is(disk);
     (!is_quorate && is_unchanged).then_some(newer)
 }
 
@@ -302,5 +303,14 @@ mod tests {
             fake.world().disk.insert(DiskFile::Conf, pair(10).into());
         };
         assert_eq!(file_after_check(Weight::Quorate, is_written).await, pair(10).as_bytes());
+    }
+
+    #[test]
+    fn a_block_outlasts_the_damage_of_its_reason() {
+        let (fake, directory, block) = on_disk();
+        act(&fake.host(), &block, OLD, Verdict::Hold(held())).unwrap();
+        std::fs::write(directory.path().join("held/because.json"), "").unwrap();
+        let reason = block.reason(OLD).unwrap();
+        assert!(reason.version == ConfigVersion(5) && reason.because.contains("because.json"));
     }
 }

@@ -141,7 +141,7 @@ impl Facts {
         let held = held(Path::new(STATE_FOLDER));
         let ledger = held.ledger.as_ref().cloned().unwrap_or_default();
         let object = reach.as_ref().and_then(|reach| Some(&reach.as_ref().ok()?.host));
-        let last_boot = current_record(&host).before;
+        let last_boot = current_record(&host).ok().and_then(|record| record.before);
         let (problems, trials) =
             diagnose(&host, &observation, &ledger, object, last_boot.as_ref()).await;
         let packages = PACKAGES.into_iter();
@@ -149,7 +149,7 @@ impl Facts {
             packages.filter_map(|package| Some((package, host.machine.package_version(package)?)));
         Ok(Self {
             now: Timestamp::now(),
-            awaits_host_files: store::awaits_offer(&host),
+            awaits_host_files: store::awaits_offer(&host).is_ok_and(|awaits| awaits),
             copy: super::copy::line(&host),
             bootstrap,
             reach,

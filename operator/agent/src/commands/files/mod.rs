@@ -125,7 +125,7 @@ impl Command {
             Self::Dismiss { target, yes } => {
                 dismiss(host, out, &select(target)?, (!yes).then_some(ask))
             }
-            Self::Status => print::status(out, &store, settings::bounds(host), recorded),
+            Self::Status => print::status(out, &store, settings::bounds(host).ok(), recorded),
         }
     }
 }

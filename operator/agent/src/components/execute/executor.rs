@@ -28,6 +28,7 @@ use crate::components::telemetry::spans;
 use crate::components::telemetry::spans::stage_span;
 use crate::host::encryption::SealingKey;
 use crate::host::ledger_file::{LedgerError, LedgerFile};
+use crate::host::observe::may_have_authkey;
 use crate::kinds::authkey;
 use crate::ports::Host;
 use crate::stage::error::ActionError;
@@ -198,7 +199,8 @@ impl Executor {
             parent: parent.and_then(|bytes| String::from_utf8(bytes.to_vec()).ok()),
             datacenter: stage.datacenter_write().and_then(|_| state.datacenter.clone()),
             daemon: state.corosync.as_ref().and_then(|corosync| corosync.started),
-            had_authkey: state.authkey.is_some(),
+            // A rollback deletes a key that the host did not have.
+            had_authkey: state.authkey.is_some() || may_have_authkey(host),
             keys: if stage.exchanges_authkey() { authkey::laid(host) } else { None },
             stage,
             claim: env.api.host().map(facts_of).unwrap_or_default(),

@@ -23,16 +23,16 @@ const RETRY_AFTER: Duration = Duration::from_secs(30);
 const CLOCK_STEP_SECS: u64 = 60;
 
 /// The record of the running boot. The first call after a boot judges the previous one.
-pub(crate) fn current_record(host: &Host) -> Record {
+pub(crate) fn current_record(host: &Host) -> std::io::Result<Record> {
     let boot_id = host.clock.now().boot_id;
-    match host.boot_log.load_boot() {
+    Ok(match host.boot_log.load_boot()? {
         None => Record::first(boot_id),
         Some(record) if record.boot_id == boot_id => record,
         Some(earlier) => {
             let journal = host.boot_log.journal_end(&earlier.boot_id);
             earlier.followed_by(boot_id, &journal, host.clock.time().as_second(), local_time)
         }
-    }
+    })
 }
 
 fn local_time(secs: i64) -> [String; 2] {
@@ -45,8 +45,8 @@ fn local_time(secs: i64) -> [String; 2] {
 pub(super) struct BootMonitor {
     record: Option<Record>,
     stored: Option<Record>,
-    /// Its result is the record, and whether the disk has it.
-    job: Job<(Record, bool)>,
+    /// Its result is the record, if that could be read, and whether the disk has it.
+    job: Job<(Option<Record>, bool)>,
     failed_at: Option<Instant>,
     troubles: BTreeSet<Trouble>,
     /// The host when it last had quorum and /etc/pve. HA's state is unknown afterwards.
@@ -78,8 +78,8 @@ impl BootMonitor {
     pub fn update(&mut self, env: &Env, link_faults: &[HostLinkFault]) {
         if let Some((record, is_stored)) = self.job.collect() {
             self.failed_at = (!is_stored).then(Instant::now);
-            self.stored = is_stored.then(|| record.clone());
-            self.record.get_or_insert(record);
+            self.stored = record.clone().filter(|_| is_stored);
+            self.record = self.record.take().or(record);
         }
         self.note_boot_time(&env.host);
         self.note(env, link_faults);
@@ -88,10 +88,14 @@ impl BootMonitor {
         if is_due && may_try && !self.job.is_running() {
             let (host, record) = (env.host.clone(), self.record.clone());
             self.job.start(&env.host, async move {
-                let record = record.unwrap_or_else(|| current_record(&host));
-                let is_stored = host.boot_log.load_boot().as_ref() == Some(&record)
-                    || host.boot_log.store_boot(&record).is_ok();
-                (record, is_stored)
+                // A new record would replace the only account of how the last boot ended.
+                let Ok(record) = record.map_or_else(|| current_record(&host), Ok) else {
+                    return (None, false);
+                };
+                let is_stored =
+                    host.boot_log.load_boot().is_ok_and(|it| it.as_ref() == Some(&record))
+                        || host.boot_log.store_boot(&record).is_ok();
+                (Some(record), is_stored)
             });
         }
     }

@@ -108,6 +108,7 @@ impl CopyMonitor {
 
 /// Stores what the spec says, and returns the settings that apply.
 fn follow_spec(env: &Env) -> Option<OutsideCopy> {
+    // The spec replaces settings that cannot be used. Without one, the inspection reports them.
     let stored = settings(&env.host).ok().flatten();
     let specified = env.api.cluster().and_then(|claim| claim.outside_copy.clone());
     // The next call repeats a write that has failed.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use pvecm_core::pve::ha::Ha;
 
 use crate::components::env::Env;
-use crate::host::observe::fingerprint;
+use crate::host::observe::{fingerprint, local_conf};
 use crate::ports::{DiskFile, Source, Unit};
 
 /// How often a stage polls for a link to come up.
@@ -39,7 +39,7 @@ impl Poller {
         before != self.stamp
             || (seen.mounted && seen.inventory.is_none())
             || writable != seen.writable
-            || host.disk.read(DiskFile::Conf).ok().flatten().as_deref() != seen.disk_conf.as_deref()
+            || local_conf(host).as_deref() != seen.disk_conf.as_deref()
             || fingerprint(host, DiskFile::Authkey) != seen.authkey
             || host.trust.root_key() != seen.root_key
             || host.machine.addresses() != seen.addresses

@@ -14,6 +14,7 @@ use crate::host::observe::observe;
 use crate::host::operations::{
     expect_nodelist_votes, remove_authkey_copies, request_reload, stop_corosync,
 };
+use crate::host::small_file;
 use crate::ports::{CorosyncError, DiskFile, Host, HostError, Source, Unit};
 use crate::stage::conf_file;
 
@@ -43,14 +44,18 @@ async fn run_boot_check(host: &Host) -> Result<(), HostError> {
     host.services.start(Unit::Gate).await
 }
 
+/// A file that cannot be read before the boot check would afterwards look like a fetched one.
+fn read_conf(host: &Host) -> Result<Option<Vec<u8>>, HostError> {
+    Ok(small_file::read(host, DiskFile::Conf).or_fail()?)
+}
+
 /// Starts corosync only with a new file. With the old one it would exit again and disturb the
 /// membership.
 pub(super) async fn start_with_fetched_config(host: Host) -> Result<(), RestartError> {
-    let conf = || host.disk.read(DiskFile::Conf).ok().flatten();
-    let before = conf();
+    let before = read_conf(&host)?;
     let checked = run_boot_check(&host).await;
     // Use a fetched corosync.conf even if the boot check then timed out.
-    if conf() == before {
+    if read_conf(&host)? == before {
         checked?;
         return Err(RestartError::NothingFetched);
     }
@@ -78,7 +83,7 @@ impl Rejoin {
     /// Restarts corosync only with a file that the boot check has just fetched, or that a finished
     /// change has applied. Any other file may be an edit that an administrator has not completed.
     pub async fn run(self, host: Host) -> Result<(), RestartError> {
-        let before = host.disk.read(DiskFile::Conf).ok().flatten();
+        let before = read_conf(&host)?;
         let checked = run_boot_check(&host).await;
         let state = observe(&host);
         let known_version = state.running_version().max(self.stage_version);

@@ -9,7 +9,7 @@ use pvecm_core::health::{Effect, Problem};
 use pvecm_core::node::ledger::Ledger;
 use pvecm_crds::PveHost;
 use pvecm_crds::condition::kind;
-use pvecm_crds::host::{HostHealth, NotificationTest, PendingImport, PveHostStatus};
+use pvecm_crds::host::{HostAuthkey, HostHealth, NotificationTest, PendingImport, PveHostStatus};
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -22,6 +22,7 @@ use crate::components::execute::executor::Executor;
 use crate::components::execute::group::progress;
 use crate::components::monitor::Monitors;
 use crate::components::qnetd::Qnetd;
+use crate::host::observe::may_have_authkey;
 
 /// The delay after an update from either side, before the agent checks that the API server still
 /// has the status that it published. Only the agent's own updates postpone a check that is pending.
@@ -49,6 +50,8 @@ pub(crate) struct StatusPublisher {
     throttle: StatusThrottle,
     /// Since when the API server's copy of the status has not been verified.
     unverified_since: Option<Instant>,
+    /// The authkey, as it was when it could last be read.
+    last_authkey: Option<HostAuthkey>,
 }
 
 impl StatusPublisher {
@@ -158,7 +161,7 @@ impl StatusPublisher {
             device: build::qdevice(&env.state, &*env.host.machine),
             witness: env.api.is_witness().then(|| qnetd.status(&env.host, ledger)),
             applied,
-            authkey: build::authkey(&env.state, ledger),
+            authkey: self.authkey(env, ledger),
             ledger: Some(build::ledger(ledger)),
             tombstones: ledger.tombstones.iter().take(256).map(Into::into).collect(),
             sealed: build::sealed(ledger, &env.api),
@@ -171,6 +174,20 @@ impl StatusPublisher {
             settings: build::settings(&env.host),
             ..observed
         }
+    }
+
+    /// A removal takes a report without an authkey for proof that the host has given it up. So a key
+    /// that cannot be read stays in the report. A quorate member reports none, which blocks the changes
+    /// that need its key.
+    fn authkey(&mut self, env: &Env, ledger: &Ledger) -> Option<HostAuthkey> {
+        if env.state.authkey.is_some() || !may_have_authkey(&env.host) {
+            self.last_authkey = build::authkey(&env.state, ledger);
+            return self.last_authkey.clone();
+        }
+        if self.last_authkey.is_none() {
+            self.last_authkey.clone_from(&env.api.host()?.status.as_ref()?.authkey);
+        }
+        self.last_authkey.clone().filter(|_| !env.state.quorate())
     }
 
     /// Publishes the status again if the API server has lost it, after a restore from a backup or a

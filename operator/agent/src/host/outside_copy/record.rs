@@ -14,7 +14,7 @@ use pvecm_crds::outside_copy::{KnownCopy, OutsideCopy};
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 use serde::{Deserialize, Serialize};
 
-use super::settings::{Settings, settings, store_settings};
+use super::settings::{Settings, store_settings, stored_settings};
 use crate::ports::{Content, DiskFile, Host};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,7 +83,7 @@ impl Standing {
     /// Compares the host's settings with the record. Changes nothing.
     pub fn read(host: &Host) -> io::Result<Self> {
         // The record replaces damaged settings.
-        let own = settings(host).ok().flatten();
+        let own = stored_settings(host).or_replace_damaged()?;
         let is_from_spec = own.as_ref().is_some_and(|own| own.is_from_spec);
         let mut record = Record::read(host)?;
         if let Some(owner) = record.as_ref().and_then(|record| record.cluster.clone()) {
@@ -121,7 +121,7 @@ impl Standing {
     /// Reads the standing, and brings the host's settings and the record in line with it.
     pub fn settle(host: &Host) -> io::Result<Self> {
         let mut standing = Self::read(host)?;
-        let own = settings(host).ok().flatten();
+        let own = stored_settings(host).or_replace_damaged()?;
         match &mut standing {
             Self::On(wanted, record) => {
                 if own.as_ref() != Some(wanted) {
@@ -209,6 +209,7 @@ mod tests {
     use ring::rand::SystemRandom;
 
     use super::*;
+    use crate::host::outside_copy::settings::settings;
     use crate::testing::FakeHost;
 
     fn copy(recipient: &str) -> OutsideCopy {
@@ -269,5 +270,14 @@ mod tests {
             .unwrap();
         assert_eq!(recipient(&host), None);
         assert_eq!(Standing::read(&host).unwrap(), Standing::Left("prod".to_owned()));
+    }
+
+    #[test]
+    fn settings_that_cannot_be_read_do_not_switch_the_copy_off() {
+        let fake = FakeHost::fresh();
+        store_settings(&fake.host(), &Settings { copy: copy("a"), is_from_spec: true }).unwrap();
+        fake.world().inject(crate::testing::Fault::Unreadable(DiskFile::CopySettings));
+        let error = Standing::settle(&fake.host()).unwrap_err();
+        assert!(error.to_string().contains("outside-copy.json"), "{error}");
     }
 }

@@ -5,6 +5,7 @@ use std::io;
 use pvecm_crds::outside_copy::{OutsideCopy, OutsideCopyStatus};
 use serde::{Deserialize, Serialize};
 
+use crate::host::small_file::{self, Stored};
 use crate::ports::{DiskFile, Host, Note};
 
 /// The host's copy of the spec's settings, or else of those in [`super::record`]. With it, the copies go on
@@ -19,8 +20,11 @@ pub(crate) struct Settings {
 
 /// `None` if the copy is switched off.
 pub(crate) fn settings(host: &Host) -> io::Result<Option<Settings>> {
-    let Some(bytes) = host.disk.read(DiskFile::CopySettings)? else { return Ok(None) };
-    Ok(Some(serde_json::from_slice(&bytes)?))
+    stored_settings(host).or_fail()
+}
+
+pub(super) fn stored_settings(host: &Host) -> Stored<Settings> {
+    small_file::read_json(host, DiskFile::CopySettings)
 }
 
 /// Also forgets the last attempt, which says nothing about these settings.
@@ -40,8 +44,18 @@ pub(crate) struct Attempt {
 
 /// The last attempt of this host with these settings.
 pub(crate) fn last_attempt(host: &Host, copy: &OutsideCopy) -> Option<Attempt> {
-    let note = host.notes.read_note(Note::Copy)?;
-    serde_json::from_slice::<Attempt>(&note).ok().filter(|it| it.status.is_for(copy))
+    match small_file::read_json::<Attempt>(host, Note::Copy) {
+        Stored::Found(attempt) => attempt.status.is_for(copy).then_some(attempt),
+        Stored::Missing => None,
+        // The note may have told of a failure. The next attempt replaces it.
+        Stored::Unreadable(error) | Stored::Damaged(error) => {
+            let mut attempt = Attempt::default();
+            attempt.status.storage.clone_from(&copy.storage);
+            attempt.status.recipient.clone_from(&copy.recipient);
+            attempt.status.failure = Some(error.to_string());
+            Some(attempt)
+        }
+    }
 }
 
 /// Records an attempt. It starts from the previous one, so that a failure keeps the newest copy's time.
@@ -67,6 +81,6 @@ pub(crate) fn weakness(host: &Host) -> Option<String> {
 pub(crate) fn failure(host: &Host) -> Option<String> {
     match settings(host) {
         Ok(settings) => last_attempt(host, &settings?.copy)?.status.failure,
-        Err(error) => Some(format!("cannot read /var/lib/pvecm-agent/outside-copy.json: {error}")),
+        Err(error) => Some(error.to_string()),
     }
 }

@@ -9,10 +9,12 @@ use pvecm_core::net::host_files::INTERFACES;
 
 use super::cards;
 use super::document::{
-    Document, FORMAT, MAX_BYTES, Peer, RESTORED, Texts, USUAL_MODE, is_plain, is_restored,
+    Document, FORMAT, MAX_BYTES, Peer, RESTORED, Texts, USUAL_MODE, is_network, is_plain,
+    is_restored,
 };
 use super::store::{self, FORMER};
 use crate::host::host_edit;
+use crate::host::small_file::{self, Stored};
 use crate::ports::{Host, HostError};
 
 /// These depend on the disks, the packages or the release of an installation, so they are only shown.
@@ -64,26 +66,31 @@ impl Capture {
     /// Stores this host's document if it has changed. That of a former installation stays until it
     /// has been offered, or until a restore would change nothing.
     pub fn update(&mut self, host: &Host, peers: Peers) -> Result<(), HostError> {
-        let Some(mut new) = self.read(host, peers) else { return Ok(()) };
+        let path = store::path(&host.machine.hostname());
+        let saved = store::load(host, &path).or_replace_damaged()?;
+        let own = saved.as_ref().map(|(saved, _)| saved);
+        let own = own.filter(|saved| host.machine.machine_id().as_ref() == Some(&saved.machine_id));
+        let Some(mut new) = self.read(host, peers, own) else { return Ok(()) };
         // The files of an open edit may still be rolled back.
         if host_edit::is_open(host)? {
             return Ok(());
         }
-        let path = store::path(new.node.as_str());
-        let saved = store::load(host, &path);
-        if let Some((saved, text)) = saved.as_ref().filter(|_| store::awaits_offer(host)) {
+        if let Some((saved, text)) = &saved
+            && store::awaits_offer(host)?
+        {
             if saved.restored_files() != new.restored_files() {
                 return Ok(());
             }
             host_edit::write(host, FORMER, text)?;
         }
-        for (earlier, _) in saved.iter().chain(&store::load(host, FORMER)) {
+        let former = store::load(host, FORMER).or_replace_damaged()?;
+        for (earlier, _) in saved.iter().chain(&former) {
             let step = u32::from(earlier.machine_id != new.machine_id);
             new.installation = new.installation.max(earlier.installation.saturating_add(step));
         }
-        if let Some((saved, _)) = saved.filter(|(saved, _)| saved.machine_id == new.machine_id) {
-            carry_over(&mut new, &saved);
-            if (Document { changed_secs: saved.changed_secs, ..new.clone() }) == saved {
+        if let Some(saved) = own {
+            carry_over(&mut new, saved);
+            if (Document { changed_secs: saved.changed_secs, ..new.clone() }) == *saved {
                 return Ok(());
             }
         }
@@ -91,13 +98,20 @@ impl Capture {
         host_edit::write(host, &path, &new.text())
     }
 
-    fn read(&mut self, host: &Host, peers: Peers) -> Option<Document> {
+    /// What cannot be read now is taken from `saved`, the earlier document of this installation.
+    fn read(&mut self, host: &Host, peers: Peers, saved: Option<&Document>) -> Option<Document> {
         let changed = host.machine.packages_changed();
         if changed != self.packages_changed {
-            (self.packages, self.packages_changed) = (packages(host), changed);
+            match small_file::read(host, PACKAGES).or_fail() {
+                Ok(status) => {
+                    self.packages = packages(&String::from_utf8_lossy(&status.unwrap_or_default()));
+                    self.packages_changed = changed;
+                }
+                Err(_) => self.packages = saved.map(|it| it.packages.clone()).unwrap_or_default(),
+            }
         }
         let now = host.clock.time().as_second();
-        let (files, left_out) = files(host);
+        let (files, left_out) = files(host, saved.map_or(&Texts::new(), |saved| &saved.files));
         let mut document = Document {
             format: FORMAT,
             node: host.machine.hostname().parse().ok()?,
@@ -106,7 +120,7 @@ impl Capture {
             member_since_secs: peers.is_some().then_some(now),
             serial: 0,
             changed_secs: now,
-            modes: modes(host, &files),
+            modes: modes(host, &files, saved),
             files,
             left_out,
             cards: cards::present(host),
@@ -153,10 +167,14 @@ pub(crate) fn option_addresses(network: &str, option: &str) -> BTreeSet<IpAddr> 
 }
 
 /// Also returns the paths of the files that cannot be saved.
-fn files(host: &Host) -> (Texts, BTreeSet<String>) {
+fn files(host: &Host, saved: &Texts) -> (Texts, BTreeSet<String>) {
     let mut paths: BTreeSet<_> = RESTORED.into_iter().chain(SHOWN).map(str::to_owned).collect();
     let sourced = host.settings.read_files(&[INTERFACES]).unwrap_or_default();
     paths.extend(sourced.into_keys().map(str::to_owned));
+    // A network file is dropped once it is known not to be sourced, and any other once it is gone.
+    let is_unknown = |path: &str| small_file::read(host, path).is_unknown();
+    let may_stay = |path: &&String| !is_network(path) || is_unknown(path) || is_unknown(INTERFACES);
+    paths.extend(saved.keys().filter(may_stay).cloned());
     for (directory, ending) in SHOWN_IN {
         let names = host.settings.list_directory(directory).into_iter();
         paths.extend(names.filter(|it| it.ends_with(ending)).map(|it| format!("{directory}{it}")));
@@ -168,26 +186,33 @@ fn files(host: &Host) -> (Texts, BTreeSet<String>) {
             left_out.insert(path);
             continue;
         }
-        match host.settings.read_text(&path) {
-            Ok(None) => {}
-            Ok(Some(text)) if text.is_empty() => {}
-            Ok(Some(text)) if is_plain(&path) && text.len() <= MAX_BYTES / 2 => {
+        let text = match small_file::read_with(host, path.as_str(), String::from_utf8) {
+            Stored::Found(text) => Some(text),
+            Stored::Missing => continue,
+            Stored::Unreadable(_) | Stored::Damaged(_) => saved.get(&path).cloned(),
+        };
+        match text {
+            Some(text) if text.is_empty() => {}
+            Some(text) if is_plain(&path) && text.len() <= MAX_BYTES / 2 => {
                 files.insert(path, text);
             }
-            Ok(Some(_)) | Err(_) => _ = left_out.insert(path),
+            Some(_) | None => _ = left_out.insert(path),
         }
     }
     (files, left_out)
 }
 
-fn modes(host: &Host, files: &Texts) -> BTreeMap<String, u32> {
-    let all =
-        files.keys().filter_map(|path| Some((path.clone(), host.settings.metadata(path)?.mode)));
+fn modes(host: &Host, files: &Texts, saved: Option<&Document>) -> BTreeMap<String, u32> {
+    let mode = |path: &String| match host.settings.metadata(path) {
+        Some(file) => Some(file.mode),
+        None => saved?.modes.get(path).copied(),
+    };
+    let all = files.keys().filter_map(|path| Some((path.clone(), mode(path)?)));
     all.filter(|(_, mode)| *mode != USUAL_MODE).collect()
 }
 
-fn packages(host: &Host) -> BTreeSet<String> {
-    let text = host.settings.read_text(PACKAGES).ok().flatten().unwrap_or_default();
+/// The installed packages in the text of dpkg's database.
+fn packages(text: &str) -> BTreeSet<String> {
     let installed = text.split("\n\n").filter(|entry| entry.contains(" ok installed\n"));
     let names = installed.filter_map(|entry| entry.lines().next()?.strip_prefix("Package: "));
     names.take(MOST_PACKAGES).map(str::to_owned).collect()
@@ -209,11 +234,13 @@ mod tests {
     use pvecm_core::net::host_files::HOSTS;
 
     use super::*;
+    use crate::testing::Fault;
     use crate::testing::host_files::{Installation, saved, saved_text};
 
     fn captured(machine: &Installation) -> (Document, String) {
         Capture::default().update(&machine.host(), Some(saved().peers)).unwrap();
-        store::load(&machine.host(), &store::path("n1")).unwrap()
+        let text = machine.get(&store::path("n1"));
+        (Document::parse(text.as_bytes()).unwrap(), text)
     }
 
     #[test]
@@ -275,5 +302,30 @@ mod tests {
         let (document, _) = captured(&machine);
         assert_eq!(Vec::from_iter(document.left_out), ["/etc/fstab", HOSTS]);
         assert!(document.files.contains_key(INTERFACES));
+    }
+
+    #[test]
+    fn a_file_that_cannot_be_read_keeps_its_saved_text() {
+        const SOURCED: &str = "/etc/network/interfaces.d/sdn";
+        for path in [INTERFACES, SOURCED, HOSTS, PACKAGES] {
+            let machine = Installation::fresh();
+            machine.put(SOURCED, "auto vnet\n");
+            machine.put(PACKAGES, "Package: a\nStatus: install ok installed\n");
+            machine.host().settings.set_mode(path, 0o600).unwrap();
+            let (_, text) = captured(&machine);
+            machine.fake.world().inject(Fault::PathUnreadable(path));
+            assert_eq!(captured(&machine).1, text, "{path}");
+        }
+    }
+
+    #[test]
+    fn a_document_that_cannot_be_read_is_not_replaced() {
+        const OWN: &str = "/var/lib/pvecm-agent/host-files/n1.json";
+        let machine = Installation::fresh();
+        machine.put(OWN, &saved_text());
+        machine.fake.world().inject(Fault::PathUnreadable(OWN));
+        let result = Capture::default().update(&machine.host(), None);
+        assert_eq!(machine.fake.world().own_files[OWN], saved_text());
+        assert!(result.unwrap_err().to_string().contains(OWN));
     }
 }

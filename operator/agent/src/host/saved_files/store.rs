@@ -1,8 +1,11 @@
 //! The documents in the agent's state directory, which only root can enter.
 
+use std::io;
+
 use pvecm_core::ids::NodeName;
 
 use super::document::Document;
+use crate::host::small_file::{self, Stored};
 use crate::ports::Host;
 
 pub(crate) const DIRECTORY: &str = "/var/lib/pvecm-agent/host-files/";
@@ -13,10 +16,12 @@ pub(crate) fn path(node: &str) -> String {
     format!("{DIRECTORY}{node}.json")
 }
 
-/// A document with its stored form. A damaged one counts as missing, so another agent replaces it.
-pub(crate) fn load(host: &Host, path: &str) -> Option<(Document, String)> {
-    let text = host.settings.read_text(path).ok()??;
-    Some((Document::parse(text.as_bytes()).ok()?, text))
+/// A document with its stored form.
+pub(crate) fn load(host: &Host, path: &str) -> Stored<(Document, String)> {
+    small_file::read_with(host, path, |bytes| {
+        let text = String::from_utf8_lossy(&bytes).into_owned();
+        Document::parse(&bytes).map(|document| (document, text))
+    })
 }
 
 /// The nodes that have a document here.
@@ -27,8 +32,11 @@ pub(crate) fn nodes(host: &Host) -> Vec<NodeName> {
 }
 
 /// Whether this node's document is that of a former installation, and has not been offered.
-pub(crate) fn awaits_offer(host: &Host) -> bool {
-    let machine_id = |path: &str| load(host, path).map(|(document, _)| document.machine_id);
-    let saved = machine_id(&path(&host.machine.hostname()));
-    saved.is_some() && saved != host.machine.machine_id() && saved != machine_id(FORMER)
+pub(crate) fn awaits_offer(host: &Host) -> io::Result<bool> {
+    let machine_id = |path: &str| {
+        let stored = load(host, path).or_replace_damaged()?;
+        io::Result::Ok(stored.map(|(document, _)| document.machine_id))
+    };
+    let saved = machine_id(&path(&host.machine.hostname()))?;
+    Ok(saved.is_some() && saved != host.machine.machine_id() && saved != machine_id(FORMER)?)
 }

@@ -142,7 +142,9 @@ pub(super) fn authkey(facts: &HostFacts<'_>) -> Option<Problem> {
     let is_missing = config.secauth && !config.key_elsewhere && facts.state.authkey.is_none();
     let peer = config.nodes.iter().find(|node| is_missing && node.name.as_str() != name)?;
     let address = peer.addresses.values().next()?;
-    let problem = facts.problem(Code::AuthkeyMissing, format!("{name} has no authkey"));
+    let is_unreadable = facts.inspection.is_authkey_unreadable;
+    let fault = if is_unreadable { "cannot read its" } else { "has no" };
+    let problem = facts.problem(Code::AuthkeyMissing, format!("{name} {fault} authkey"));
     Some(
         problem
             .because("corosync does not start without /etc/corosync/authkey.")

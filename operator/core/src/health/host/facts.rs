@@ -195,6 +195,9 @@ pub struct Inspection {
     /// pmxcfs runs, and the write-ahead log of its database no longer exists.
     #[doc(hidden)]
     pub is_log_deleted: bool,
+    /// /etc/corosync/authkey may exist, but cannot be read.
+    #[doc(hidden)]
+    pub is_authkey_unreadable: bool,
     /// Why this host's last attempt at the outside copy has failed.
     #[doc(hidden)]
     pub copy_failure: Option<String>,

@@ -33,8 +33,8 @@ impl Guests for Port {
 }
 
 impl Notes for Port {
-    fn read_note(&self, note: Note) -> Option<Vec<u8>> {
-        self.inspect(|world| world.hosts[self.at].notes.get(&note).cloned())
+    fn read_note(&self, note: Note) -> io::Result<Option<Vec<u8>>> {
+        Ok(self.inspect(|world| world.hosts[self.at].notes.get(&note).cloned()))
     }
     fn write_note(&self, note: Note, bytes: &[u8]) -> io::Result<()> {
         self.shared.with(|world| world.hosts[self.at].notes.insert(note, bytes.to_vec()));

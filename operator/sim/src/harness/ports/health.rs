@@ -125,8 +125,8 @@ impl Trials for Port {
 }
 
 impl BootLog for Port {
-    fn load_boot(&self) -> Option<Record> {
-        None
+    fn load_boot(&self) -> std::io::Result<Option<Record>> {
+        Ok(None)
     }
     fn store_boot(&self, _: &Record) -> std::io::Result<()> {
         Ok(())
