@@ -3361,6 +3361,28 @@ spec:
                         type: object
                       maxItems: 16
                       type: array
+                    timeline:
+                      description: The lines of a reboot's `evidence`, for programs.
+                        Absent if an earlier release has found it.
+                      items:
+                        description: An event that has led to a reboot, or a remark
+                          on those events.
+                        properties:
+                          text:
+                            description: What has happened.
+                            maxLength: 256
+                            type: string
+                          time:
+                            description: The node's local time, such as `03:12:20`.
+                              Absent for a remark.
+                            maxLength: 32
+                            nullable: true
+                            type: string
+                        required:
+                        - text
+                        type: object
+                      maxItems: 20
+                      type: array
                     until:
                       description: When it ended. Present only in the history.
                       format: date-time
@@ -3480,6 +3502,28 @@ spec:
                             type: string
                         type: object
                       maxItems: 16
+                      type: array
+                    timeline:
+                      description: The lines of a reboot's `evidence`, for programs.
+                        Absent if an earlier release has found it.
+                      items:
+                        description: An event that has led to a reboot, or a remark
+                          on those events.
+                        properties:
+                          text:
+                            description: What has happened.
+                            maxLength: 256
+                            type: string
+                          time:
+                            description: The node's local time, such as `03:12:20`.
+                              Absent for a remark.
+                            maxLength: 32
+                            nullable: true
+                            type: string
+                        required:
+                        - text
+                        type: object
+                      maxItems: 20
                       type: array
                     until:
                       description: When it ended. Present only in the history.
@@ -4476,6 +4520,28 @@ spec:
                                 type: object
                               maxItems: 16
                               type: array
+                            timeline:
+                              description: The lines of a reboot's `evidence`, for
+                                programs. Absent if an earlier release has found it.
+                              items:
+                                description: An event that has led to a reboot, or
+                                  a remark on those events.
+                                properties:
+                                  text:
+                                    description: What has happened.
+                                    maxLength: 256
+                                    type: string
+                                  time:
+                                    description: The node's local time, such as `03:12:20`.
+                                      Absent for a remark.
+                                    maxLength: 32
+                                    nullable: true
+                                    type: string
+                                required:
+                                - text
+                                type: object
+                              maxItems: 20
+                              type: array
                             until:
                               description: When it ended. Present only in the history.
                               format: date-time
@@ -5263,6 +5329,28 @@ spec:
                                 type: string
                             type: object
                           maxItems: 16
+                          type: array
+                        timeline:
+                          description: The lines of a reboot's `evidence`, for programs.
+                            Absent if an earlier release has found it.
+                          items:
+                            description: An event that has led to a reboot, or a remark
+                              on those events.
+                            properties:
+                              text:
+                                description: What has happened.
+                                maxLength: 256
+                                type: string
+                              time:
+                                description: The node's local time, such as `03:12:20`.
+                                  Absent for a remark.
+                                maxLength: 32
+                                nullable: true
+                                type: string
+                            required:
+                            - text
+                            type: object
+                          maxItems: 20
                           type: array
                         until:
                           description: When it ended. Present only in the history.

@@ -46,6 +46,10 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub evidence: String,
+    /// The lines of a reboot's `evidence`, for programs. Absent if an earlier release has found it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 20))]
+    pub timeline: Vec<TimelineEntry>,
     /// The next step. Commands are between backticks. The history keeps it only for reboots.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
@@ -60,6 +64,19 @@ pub struct Problem {
     /// When it ended. Present only in the history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Time>,
+}
+
+/// An event that has led to a reboot, or a remark on those events.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[non_exhaustive]
+pub struct TimelineEntry {
+    /// The node's local time, such as `03:12:20`. Absent for a remark.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub time: Option<String>,
+    /// What has happened.
+    #[schemars(length(max = 256))]
+    pub text: String,
 }
 
 /// A part of a problem's next step. Without a command, it is work that its text describes.

@@ -8,14 +8,14 @@ use kube::ResourceExt as _;
 use pvecm_core::health::{self, Code, Effect, Outages, PathTest, Subject};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Large;
-use pvecm_core::reason::{Means, STEP};
+use pvecm_core::reason::{self as advice, Means, STEP, compat};
 
 use super::file_history::{database_to_core, lost_write_to_core, offer_to_core, removal_to_core};
 use crate::cluster::{PveCluster, PveClusterStatus};
 use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
 use crate::maintenance::MaintenanceState;
-use crate::problem::{AcceptedProblem, Problem, Severity};
+use crate::problem::{AcceptedProblem, Problem, Severity, TimelineEntry};
 
 /// A permission to go down that is held for longer may have been forgotten.
 const LONGEST_MAINTENANCE_SECS: i64 = 60 * 60;
@@ -24,6 +24,10 @@ impl From<&health::Problem> for Problem {
     fn from(problem: &health::Problem) -> Self {
         let Subject { node, peer, link, component, .. } = problem.subject.clone();
         let short = |text: &String, most| text.chars().take(most).collect::<String>();
+        let entry = |entry: &advice::TimelineEntry| TimelineEntry {
+            time: entry.time.as_ref().map(|time| short(time, 32)),
+            text: short(&entry.text, 256),
+        };
         Self {
             code: problem.code.name().to_owned(),
             severity: problem.severity.into(),
@@ -33,6 +37,7 @@ impl From<&health::Problem> for Problem {
             component: component.map(|text| short(&text, 256)),
             headline: short(&problem.headline, 256),
             evidence: crate::limited(&problem.evidence),
+            timeline: problem.timeline.iter().take(20).map(entry).collect(),
             next: crate::limited(&problem.next),
             steps: problem.steps.iter().take(16).map(Into::into).collect(),
             since: None,
@@ -50,7 +55,26 @@ impl From<&Problem> for health::Problem {
         let mut problem = problem.because(&stored.evidence);
         (problem.next, problem.steps) = (stored.next.clone(), stored.next_steps());
         problem.severity = stored.severity.into();
+        problem.timeline = stored.timeline.iter().map(Into::into).collect();
         problem
+    }
+}
+
+impl From<&TimelineEntry> for advice::TimelineEntry {
+    fn from(TimelineEntry { time, text }: &TimelineEntry) -> Self {
+        time.as_ref().map_or_else(|| Self::remark(text), |time| Self::event(time, text))
+    }
+}
+
+impl Problem {
+    /// The timeline of a reboot, whichever release has found it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn timeline_entries(&self) -> Vec<advice::TimelineEntry> {
+        if self.timeline.is_empty() {
+            return compat::timeline(self.evidence.lines());
+        }
+        self.timeline.iter().map(Into::into).collect()
     }
 }
 

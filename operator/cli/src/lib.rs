@@ -38,7 +38,7 @@ use std::process::ExitCode;
 
 use clap::error::ContextKind;
 use clap::{CommandFactory as _, FromArgMatches as _};
-use pvecm_core::reason::{Program, compat};
+use pvecm_core::reason::Program;
 
 pub use crate::embedded::{check_status, edit_spec};
 pub use crate::exit::{MonitoringState, Verdict};
@@ -83,7 +83,7 @@ fn usage(error: clap::Error) -> anyhow::Result<Verdict> {
     if program::current() == Program::Plugin {
         error.exit();
     }
-    let text = compat::for_reader(program::current(), &error.to_string());
+    let text = help::for_reader(&error.to_string());
     if error.use_stderr() {
         output::note_text(&text.into_bytes().into());
         std::process::exit(error.exit_code());

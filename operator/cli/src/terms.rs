@@ -31,13 +31,23 @@ pub fn choose<T>(technical: T, plain: T) -> T {
     if are_technical() { technical } else { plain }
 }
 
-/// A message with its commands as the reader types them.
+/// A message of ours, with the commands between its backticks as the reader types them.
 pub fn with_readers_commands(message: &str) -> String {
     let message = match DEFAULT_NAMESPACE.get().filter(|_| !are_technical()) {
         Some(namespace) => &compat::without_namespace(namespace, message),
         None => message,
     };
     compat::for_reader(program::current(), message)
+}
+
+/// One command without backticks, as the reader types it.
+pub fn readers_command(command: &str) -> String {
+    with_readers_commands(&format!("`{command}"))[1..].to_owned()
+}
+
+/// A finding about a corosync.conf, with its advice for the reader and its quotes as they are.
+pub fn readers_finding(message: &str) -> String {
+    compat::finding_for_reader(program::current(), message)
 }
 
 /// The name of a risk. An administrator would take `NodeRestart` for a reboot.

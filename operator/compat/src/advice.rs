@@ -68,7 +68,14 @@ fn sources() -> Vec<(String, String)> {
             code = code.replace(step, "\"pvecmctl ");
         }
         let is_verbatim = VERBATIM.iter().any(|directory| file.starts_with(directory));
-        *text = if is_verbatim { code } else { compat::for_reader(Program::Front, &code) };
+        if is_verbatim {
+            *text = code;
+            continue;
+        }
+        // In the sources, a command may still lack the backticks with which it is printed.
+        let code = code.replace(Program::Plugin.name(), Program::Front.name());
+        let code = code.replace("\"pvecm-agent doctor", "\"pvecmctl doctor");
+        *text = compat::for_reader(Program::Front, &code);
     }
     sources
 }

@@ -17,6 +17,7 @@ pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 5] =
 
 fn to_85b297fa(status: &mut PveHostStatus) {
     if let Some(health) = &mut status.health {
+        health.findings.iter_mut().for_each(|finding| finding.timeline.clear());
         health.known_copy = None;
         health.old_machine_ids.clear();
     }

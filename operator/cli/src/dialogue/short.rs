@@ -43,7 +43,7 @@ fn blocked(preview: &Preview) -> Detail {
     };
     text.verdict(&answer.cluster, Tone::Bad, plan_text::blocked(answer));
     text.facts(&[("Cause", cause.clone())]);
-    let allowing = allow_edits(preview);
+    let allowing = allow_edits(preview).map(|command| crate::terms::readers_command(&command));
     let after_allowing = |command: Option<String>| {
         let steps: Vec<_> = allowing.iter().cloned().chain(command).collect();
         (!steps.is_empty()).then(|| steps.join(" && "))

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 pub use self::stream::{
     briefly, clear_screen, divert, is_brief, is_diverted, note, note_text, print_bytes, prompt,
-    say, show, show_if_open, step,
+    quote, say, show, show_if_open, step,
 };
 pub use self::text::{GAP, Text, Tone, WIDTH, label};
 

@@ -64,6 +64,11 @@ pub fn say(line: impl Display) -> Result<()> {
     show(&text)
 }
 
+/// Like [`say`], for a line with evidence.
+pub fn quote(line: &str) -> Result<()> {
+    show(&(escape::line(line) + "\n").into_bytes().into())
+}
+
 /// Prints a question. On a terminal, the reply follows in the same line.
 pub fn prompt(question: impl Display) -> Result<()> {
     print_bytes(format!("{}: ", escape::line(&question.to_string())).as_bytes())

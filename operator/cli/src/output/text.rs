@@ -1,5 +1,6 @@
 //! Builds output for humans. Every method escapes the control characters in its arguments.
-//! Outside the contents of a file, a command gets the name of the program that the user has called.
+//! In a message, a command gets the name of the program that the user has called. Evidence, values and
+//! the contents of a file have their own methods, which rename nothing.
 
 use std::fmt::{self, Display};
 
@@ -98,6 +99,11 @@ impl Text {
         self.0.push(Part::Paragraph { depth: 1, line: escaped(line) });
     }
 
+    /// Adds a line that may quote a log or a file, at this depth of indentation.
+    pub fn evidence(&mut self, depth: usize, line: &str) {
+        self.0.push(Part::Paragraph { depth, line: escape::line(line) });
+    }
+
     /// Adds an empty line.
     pub fn blank(&mut self) {
         self.long_line("");
@@ -108,10 +114,12 @@ impl Text {
         self.0.push(Part::Verbatim(escaped(line) + "\n"));
     }
 
-    /// Adds a line with one highlighted phrase. It is not wrapped, because editors parse it.
+    /// Adds a line with one highlighted phrase. It is not wrapped, because editors parse it, and
+    /// nothing in it is renamed.
     pub fn diagnostic(&mut self, before: &str, tone: Tone, phrase: &str, after: &str) {
         let phrase = tone.paint(&escaped(phrase));
-        self.0.push(Part::Verbatim(format!("{}{phrase}{}\n", escaped(before), escaped(after))));
+        let line = format!("{}{phrase}{}\n", escape::line(before), escape::line(after));
+        self.0.push(Part::Verbatim(line));
     }
 
     /// Adds labelled values, aligned. An empty label continues the one above it.
@@ -125,13 +133,24 @@ impl Text {
 
     /// Adds a table whose last column wraps.
     pub fn table<'a>(&mut self, header: impl AsRef<[&'a str]>, rows: &[impl AsRef<[String]>]) {
-        let header = header.as_ref();
-        let mut cells = cells(header, rows);
+        self.push_wrapped_table(cells(header.as_ref(), rows, |cell| escaped(cell)));
+    }
+
+    /// The same for the values of a file.
+    pub fn table_of_values<'a>(
+        &mut self,
+        header: impl AsRef<[&'a str]>,
+        rows: &[impl AsRef<[String]>],
+    ) {
+        self.push_wrapped_table(cells(header.as_ref(), rows, escape::line));
+    }
+
+    fn push_wrapped_table(&mut self, mut cells: Vec<Vec<String>>) {
         let column_width = |column: usize| {
             let widest = cells.iter().map(|row| display_width(&row[column])).max();
             widest.unwrap_or(0) + usize::from(GAP)
         };
-        let used: usize = (0..header.len().saturating_sub(1)).map(column_width).sum();
+        let used: usize = (0..cells[0].len().saturating_sub(1)).map(column_width).sum();
         let options = wrapping(WIDTH.saturating_sub(used).max(MIN_LAST_COLUMN));
         for last in cells.iter_mut().filter_map(|row| row.last_mut()) {
             *last = textwrap::fill(last, &options);
@@ -141,7 +160,7 @@ impl Text {
 
     /// Adds a table with exactly one line for each row, however long that is.
     pub fn wide_table<'a>(&mut self, header: impl AsRef<[&'a str]>, rows: &[impl AsRef<[String]>]) {
-        self.push_table(cells(header.as_ref(), rows));
+        self.push_table(cells(header.as_ref(), rows, |cell| escaped(cell)));
     }
 
     /// Adds preformatted lines, such as a diff. Newlines and tabs stay, and nothing wraps.
@@ -210,9 +229,13 @@ fn escaped(value: impl Display) -> String {
     escape::line(&terms::with_readers_commands(&value.to_string()))
 }
 
-fn cells(header: &[&str], rows: &[impl AsRef<[String]>]) -> Vec<Vec<String>> {
+fn cells(
+    header: &[&str],
+    rows: &[impl AsRef<[String]>],
+    show: fn(&str) -> String,
+) -> Vec<Vec<String>> {
     let header = header.iter().map(escaped).collect();
-    let rows = rows.iter().map(|row| row.as_ref().iter().map(escaped).collect());
+    let rows = rows.iter().map(|row| row.as_ref().iter().map(|cell| show(cell)).collect());
     std::iter::once(header).chain(rows).collect()
 }
 

@@ -66,7 +66,7 @@ pub fn since(problem: &Problem, now: &Zoned) -> String {
 pub fn add<'a>(text: &mut Text, problems: impl IntoIterator<Item = &'a Problem>, now: &Zoned) {
     for problem in problems {
         let Problem { code, headline, evidence, .. } = problem;
-        text.line(format!("{headline}{}. {evidence} ({code})", since(problem, now)));
+        text.evidence(0, &format!("{headline}{}. {evidence} ({code})", since(problem, now)));
         text.indented(format!("Next: {}", problem.next));
     }
 }
@@ -77,7 +77,7 @@ pub fn add_reboots<'a>(text: &mut Text, problems: impl IntoIterator<Item = &'a P
         let Problem { code, node, headline, evidence, next, until, .. } = reboot;
         text.blank();
         text.line(format!("{headline}."));
-        evidence.lines().for_each(|line| text.indented(line));
+        evidence.lines().for_each(|line| text.evidence(1, line));
         text.indented(format!("Next: {next}"));
         if until.is_none() {
             let node = node.as_ref().map(|node| format!(" --node {node}")).unwrap_or_default();
@@ -100,7 +100,7 @@ pub fn add_risks(text: &mut Text, problems: &[Problem]) {
         text.styled(Tone::Heading, "Risks (to live with one, run `kubectl pvecm accept CODE`)");
     }
     for Problem { code, headline, evidence, next, .. } in risks {
-        text.line(format!("{headline} ({code}). {evidence}"));
+        text.evidence(0, &format!("{headline} ({code}). {evidence}"));
         text.indented(format!("Next: {next}"));
     }
 }

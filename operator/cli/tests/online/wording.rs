@@ -104,3 +104,32 @@ fn a_typo_in_a_network_leads_to_the_networks_of_the_nodes_first() {
     let last = output.stdout.lines().find(|line| line.contains("--allow-host-edits"));
     assert!(last.is_some_and(|line| line.starts_with("Or:")), "{output:?}");
 }
+
+#[test]
+fn evidence_and_values_are_verbatim_and_only_the_advice_is_renamed() {
+    let mut objects = objects();
+    objects.remove(CHANGE);
+    let quote = "It logged: kubectl pvecm plan -n pve failed for `kubectl pvecm x`.";
+    objects[0]["status"]["problems"] = json!([{
+        "code": "DaemonFailed", "severity": "Warning", "headline": "Broken", "evidence": quote,
+        "next": "run `kubectl pvecm repair -n pve`",
+    }]);
+    objects[0]["status"]["drift"] = json!([{"hosts": ["n1"], "key": "k", "disk": "`kubectl y`"}]);
+    let plugin = Plugin::new(&Server::with(objects).url());
+    let status = plugin.run_as_pvecmctl("status").words();
+    for expected in [quote, "`kubectl y`", "run `pvecmctl repair`"] {
+        assert!(status.contains(expected), "no {expected} in {status}");
+    }
+    plugin.write("corosync.conf", "totem {\n  version: kubectl pvecm x\n}\n");
+    let lint = plugin.run_as_pvecmctl("conf lint corosync.conf").words();
+    assert!(lint.contains("`kubectl pvecm x`"), "{lint}");
+}
+
+#[test]
+fn commands_without_backticks_name_the_readers_program() {
+    for arguments in ["--help", "link add --help", "link add", "delnode"] {
+        let output = idle().run_as_pvecmctl(arguments);
+        let text = format!("{}{}", output.stdout, output.stderr);
+        assert!(text.contains("pvecmctl") && !text.contains("kubectl pvecm"), "{text}");
+    }
+}

@@ -21,6 +21,7 @@ mod program;
 pub(crate) mod refusal;
 mod remark;
 mod step;
+mod timeline;
 mod veto;
 
 pub use cause::Cause;
@@ -32,6 +33,8 @@ pub use page::Page;
 pub use program::Program;
 pub use remark::{Remark, RemarkKind};
 pub use step::{Means, Precondition, STEP, Step};
+#[doc(hidden)]
+pub use timeline::TimelineEntry;
 pub use veto::Veto;
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::LinkNumber;
 use crate::reason::code::{Code, Severity};
-use crate::reason::{Means, Precondition, Program, Step, compat};
+use crate::reason::{Means, Precondition, Program, Step, TimelineEntry, compat};
 
 /// What a problem is about. With no field set, it is the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -62,6 +62,10 @@ pub struct Problem {
     /// The next step as data. An agent of an earlier release sends none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
+    /// A reboot's evidence as data. An agent of an earlier release sends none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub timeline: Vec<TimelineEntry>,
     /// A report or a test that may name another cause is still missing.
     #[serde(skip)]
     pub is_tentative: bool,
@@ -122,8 +126,19 @@ impl Problem {
     #[must_use]
     pub fn new(code: Code, subject: Subject, headline: impl Into<String>) -> Self {
         let (severity, headline) = (code.severity(), headline.into());
-        let (evidence, next, steps, is_tentative, stops_node) = Default::default();
-        Self { code, subject, severity, headline, evidence, next, steps, is_tentative, stops_node }
+        let (evidence, next, steps, timeline, is_tentative, stops_node) = Default::default();
+        Self {
+            code,
+            subject,
+            severity,
+            headline,
+            evidence,
+            next,
+            steps,
+            timeline,
+            is_tentative,
+            stops_node,
+        }
     }
 
     /// Sets the evidence.

@@ -105,7 +105,7 @@ pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
 fn lint(text: &str) -> Vec<Line> {
     let mut lines = Vec::new();
     for finding in read_alone(text) {
-        let sentence = compat::for_reader(Program::Front, &finding.sentence);
+        let sentence = compat::finding_for_reader(Program::Front, &finding.sentence);
         if finding.kind.refuses() {
             lines.push(Line::wrong("conf", sentence));
         } else if finding.kind == Kind::Trap {
@@ -129,5 +129,18 @@ pub(super) fn boot_line(LastBoot { ending, at, .. }: &LastBoot) -> Option<Line> 
             format!("at {at}; the journal has nothing of the boot before, so its end is unknown"),
         )),
         Ending::Watchdog | Ending::MaybeWatchdog | Ending::Abrupt => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lint_renames_its_advice_and_not_the_values_of_the_file() {
+        let shown = |text| lint(text).iter().map(Line::to_string).collect::<String>();
+        let quoting = shown("totem {\n  version: kubectl pvecm x\n}\n");
+        assert!(quoting.contains("`kubectl pvecm x`"), "{quoting}");
+        assert!(!quoting.replace("`kubectl pvecm x`", "").contains("kubectl"), "{quoting}");
     }
 }

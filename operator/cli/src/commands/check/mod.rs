@@ -188,7 +188,12 @@ impl Report {
                 Status::Unknown => (Tone::Warning, "unknown"),
             };
             let (label, status) = (format!("{:12}", name.label()), format!("{status:9}"));
-            text.diagnostic(&label, tone, &status, &finding.message);
+            text.diagnostic(
+                &label,
+                tone,
+                &status,
+                &crate::terms::with_readers_commands(&finding.message),
+            );
             if let Some(fix) = &finding.fix {
                 text.long_line(format!("{:12}{:9}{fix}", "", "fix:"));
             }

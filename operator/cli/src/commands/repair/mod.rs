@@ -288,7 +288,7 @@ impl Session<'_> {
     /// Prints the problems that were not there at the last step.
     fn show_new(&mut self, headlines: Vec<String>) -> anyhow::Result<()> {
         for line in headlines.iter().filter(|line| !self.shown.contains(line)) {
-            output::say(line)?;
+            output::quote(line)?;
             self.follower.mark_active();
         }
         self.shown = headlines;

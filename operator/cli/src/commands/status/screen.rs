@@ -214,7 +214,7 @@ fn add_details(text: &mut Text, status: &PveClusterStatus) {
         let rows: Vec<_> = status.drift.iter().map(drift_row).collect();
         text.blank();
         text.styled(Tone::Heading, "Manual edits (drift)");
-        text.table(["KEY", "SPEC", "/ETC/PVE", "DISK", "RUNNING", "HOSTS"], &rows);
+        text.table_of_values(["KEY", "SPEC", "/ETC/PVE", "DISK", "RUNNING", "HOSTS"], &rows);
         text.indented("To keep them: `kubectl pvecm manual-edit keep`");
         text.indented("To revert them: `kubectl pvecm manual-edit revert`");
     }

@@ -7,7 +7,7 @@ use pvecm_core::reason::{Cause, Means, Reason, Step};
 use pvecm_crds::PveCluster;
 use pvecm_crds::problem::{Problem, Severity};
 
-use super::widgets::{bullets, capitalised, prose};
+use super::widgets::{bullets, capitalised, prose, verbatim};
 use crate::ui::action::{Action, Kind};
 use crate::ui::page::{ClusterId, View};
 use crate::ui::source::Powers;
@@ -38,6 +38,10 @@ impl Buttons<'_> {
 
     pub fn sentence(self, message: &str) -> Markup {
         prose(&self.capitalised(message))
+    }
+
+    pub fn verbatim_sentence(self, line: &str) -> Markup {
+        verbatim(&self.capitalised(line))
     }
 
     pub fn sentences(self, messages: &[String]) -> Markup {

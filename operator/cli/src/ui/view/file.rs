@@ -5,9 +5,10 @@ use pvecm_core::conf::lint::{Effect, Finding, Reader, lint};
 use pvecm_core::conf::{Document, Overview};
 
 use super::diagram;
-use super::widgets::{card, icon, plain, prose, table};
+use super::widgets::{card, icon, plain, prose, table, verbatim};
 use crate::commands::conf::lint::verdict;
 use crate::output::escape;
+use crate::terms;
 use crate::ui::state::Tone;
 use crate::ui::topology::Topology;
 
@@ -99,7 +100,7 @@ fn finding(finding: &Finding) -> Markup {
                 @if let Some(line) = line { a href={ "#line-" (line) } { "Line " (line) } " · " }
                 (reader) " " (effect) " · " (code.name)
             }
-            p { (prose(message)) }
+            p { (verbatim(&terms::readers_finding(message))) }
             details { summary { "Explanation" } p { (prose(code.explanation)) } }
         }
     }

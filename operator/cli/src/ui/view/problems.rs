@@ -1,7 +1,6 @@
 //! The problems of a cluster, its risks and their history.
 
 use maud::{Markup, html};
-use pvecm_core::reason::compat::timed_event;
 use pvecm_core::reason::is_progress;
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::PveClusterStatus;
@@ -9,7 +8,7 @@ use pvecm_crds::condition::reason::WAITING_FOR_APPROVAL;
 use pvecm_crds::problem::{Problem, Severity};
 
 use super::buttons::Buttons;
-use super::widgets::{card, icon, notice, plain, prose, table};
+use super::widgets::{card, icon, notice, plain, prose, table, verbatim};
 use crate::commands::explain::{Matter, explain_during};
 use crate::commands::status::health::{Health, Level};
 use crate::render::problems as words;
@@ -41,11 +40,11 @@ fn list(buttons: Buttons<'_>, id: &str, heading: &str, problems: &[&Problem]) ->
     let content = html! {
         @for problem in problems {
             article.problem {
-                h3 { (icon(tone(problem))) span { (prose(&problem.headline)) (words::since(problem, &now)) } }
+                h3 { (icon(tone(problem))) span { (verbatim(&problem.headline)) (words::since(problem, &now)) } }
                 @if problem.is_event() {
                     (timeline(buttons, problem))
                 } @else {
-                    @for line in problem.evidence.lines() { p { (buttons.sentence(line)) } }
+                    @for line in problem.evidence.lines() { p { (buttons.verbatim_sentence(line)) } }
                 }
                 p.next { strong { "Next step " } (buttons.next_step(problem)) }
                 (buttons.alternatives(problem))
@@ -57,15 +56,16 @@ fn list(buttons: Buttons<'_>, id: &str, heading: &str, problems: &[&Problem]) ->
 
 /// The events that led to a reboot, and the remarks on it.
 fn timeline(buttons: Buttons<'_>, reboot: &Problem) -> Markup {
-    let lines = || reboot.evidence.lines();
-    let events: Vec<_> = lines().filter_map(timed_event).collect();
+    let entries = reboot.timeline_entries();
+    let events: Vec<_> =
+        entries.iter().filter_map(|it| Some((it.time.as_ref()?, &it.text))).collect();
     html! {
         @if !events.is_empty() {
             ol.events {
-                @for (time, event) in events { li { b { (plain(time)) } " " (buttons.sentence(event)) } }
+                @for (time, event) in events { li { b { (plain(time)) } " " (buttons.verbatim_sentence(event)) } }
             }
         }
-        @for remark in lines().filter(|line| timed_event(line).is_none()) { p { (prose(remark)) } }
+        @for remark in entries.iter().filter(|it| it.time.is_none()) { p { (verbatim(&remark.text)) } }
     }
 }
 

@@ -171,9 +171,9 @@ fn text(buttons: Buttons<'_>, text: &Text) -> Markup {
         @for (label, line) in text.lines() {
             @match label {
                 Some(label) if FOR_TERMINALS.contains(&label) || label == label::WARNING => {},
-                Some(label) => { section { strong { (plain(label)) } p { (buttons.sentence(&line)) } } },
+                Some(label) => { section { strong { (plain(label)) } p { (buttons.verbatim_sentence(&line)) } } },
                 None if line.is_empty() => {},
-                None => { p { (buttons.sentence(&line)) } },
+                None => { p { (buttons.verbatim_sentence(&line)) } },
             }
         }
     }

@@ -173,3 +173,21 @@ fn a_form_keeps_its_input_and_a_chosen_network_replaces_the_typed_one() {
     let chosen = Action::from(Kind::AddLink).with("network", "10.1.0.0/24");
     assert_eq!(form("10.1.0.0/24"), View::Action(chosen));
 }
+
+#[test]
+fn the_events_of_a_reboot_come_from_its_timeline_or_else_from_its_lines() {
+    let mut released = with_problem("NodeReset", "");
+    released["status"]["problems"][0]["severity"] = json!("Risk");
+    let mut present = released.clone();
+    released["status"]["problems"][0]["evidence"] = json!("03:12:20  it lost quorum\nA remark.");
+    present["status"]["problems"][0]["evidence"] = json!("other  words");
+    present["status"]["problems"][0]["timeline"] =
+        json!([{"time": "03:12:20", "text": "it lost quorum"}, {"text": "A remark."}]);
+    for cluster in [released, present] {
+        let html = status(&cluster, Powers::Read);
+        assert!(
+            html.contains("<li><b>03:12:20</b> It lost quorum</li></ol><p>A remark."),
+            "{html}"
+        );
+    }
+}

@@ -99,9 +99,14 @@ pub fn plain(text: &str) -> String {
     escape::line(text)
 }
 
-/// Like [`plain`], with the parts between backticks as code.
+/// A message of ours, with its commands as the reader types them.
 pub fn prose(text: &str) -> Markup {
-    let text = plain(&terms::with_readers_commands(text));
+    verbatim(&terms::with_readers_commands(text))
+}
+
+/// Like [`plain`], with the parts between backticks as code. For evidence, and for finished lines.
+pub fn verbatim(text: &str) -> Markup {
+    let text = plain(text);
     if text.matches('`').count() % 2 == 1 {
         return html! { (text) };
     }

@@ -4,7 +4,7 @@ use super::facts::HostFacts;
 use crate::health::last_boot::{Ending, LISTED_SECS, LastBoot, Trouble};
 use crate::reason::code::Code;
 use crate::reason::compat::AT;
-use crate::reason::{Means, Step};
+use crate::reason::{Means, Step, TimelineEntry};
 use crate::situation::problem::{Problem, Subject};
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Option<Problem> {
@@ -12,13 +12,14 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Option<Problem> {
     if facts.inspection.now_secs - boot.at_secs > LISTED_SECS {
         return None;
     }
+    let mut timeline = boot.events();
     let went_down = format!("{name} went down without a shutdown, and started{AT}{}", boot.at);
     let (code, headline, remark, next) = match boot.ending {
         Ending::Shutdown | Ending::Unknown => return None,
         Ending::Watchdog => (
             Code::NodeReset,
             format!("{name} was reset by the HA watchdog{AT}{}", boot.at),
-            boot.timeline.is_empty().then_some(
+            timeline.is_empty().then_some(
                 "The agent saw no loss of quorum, of a link or of /etc/pve. The cause is unknown.",
             ),
             after_reset(facts, boot),
@@ -43,9 +44,11 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Option<Problem> {
             ),
         ),
     };
-    let lines: Vec<&str> = boot.timeline.iter().map(String::as_str).chain(remark).collect();
+    timeline.extend(remark.map(TimelineEntry::remark));
+    let lines: Vec<_> = timeline.iter().map(TimelineEntry::to_string).collect();
     let subject = Subject::node(name).part(boot.at_secs);
     let mut problem = Problem::new(code, subject, headline).because(lines.join("\n"));
+    problem.timeline = timeline;
     problem.set_steps(vec![next]);
     Some(problem)
 }

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::LinkNumber;
 use crate::node::state::HostState;
 use crate::pve::ha::HaState;
+use crate::reason::{TimelineEntry, compat};
 
 /// A reboot stays in the status over a weekend, and is in the history afterwards.
 pub const LISTED_SECS: i64 = 3 * 86_400;
@@ -129,8 +130,8 @@ struct Spell {
 }
 
 impl Spell {
-    /// Its line in the timeline. `when` gives the words for a moment.
-    fn line(&self, links: usize, when: impl Fn(i64) -> [String; 2]) -> String {
+    /// `when` gives the words for a moment.
+    fn event(&self, links: usize, when: impl Fn(i64) -> [String; 2]) -> TimelineEntry {
         let [time, day] = when(self.since_secs);
         let what = if self.is_of_start {
             format!("{} from the start", self.trouble.describe_state())
@@ -138,7 +139,7 @@ impl Spell {
             self.trouble.describe(links)
         };
         let until = self.until_secs.map(|secs| format!(", until {}", when(secs).concat()));
-        format!("{time}  {what}{day}{}", until.unwrap_or_default())
+        TimelineEntry::event(time, format!("{what}{day}{}", until.unwrap_or_default()))
     }
 }
 
@@ -184,10 +185,20 @@ pub struct LastBoot {
     pub at_secs: i64,
     /// The same as a local time, such as `03:12:20 on 2026-12-31`.
     pub at: String,
-    /// One line for each trouble that led to it.
-    pub(super) timeline: Vec<String>,
+    /// The troubles that led to it. An earlier release has stored none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    events: Vec<TimelineEntry>,
+    /// The same as lines, which every release writes and reads.
+    timeline: Vec<String>,
     /// The trouble that is nearest to the cause.
     pub(super) cause: Option<Trouble>,
+}
+
+impl LastBoot {
+    pub(super) fn events(&self) -> Vec<TimelineEntry> {
+        let lines = self.timeline.iter().map(String::as_str);
+        if self.events.is_empty() { compat::timeline(lines) } else { self.events.clone() }
+    }
 }
 
 /// The end of a boot's journal. Each entry is its time in seconds since 1970, and its message.
@@ -291,16 +302,17 @@ impl Record {
             let [time, day] = local(secs);
             [time, if day == date { String::new() } else { format!(" on {day}") }]
         };
-        let mut timeline: Vec<_> = spells.clone().map(|it| it.line(self.links, when)).collect();
+        let mut events: Vec<_> = spells.clone().map(|it| it.event(self.links, when)).collect();
         let lacks_time = matches!(ending, Ending::MaybeWatchdog | Ending::Abrupt);
         if let Some([time, day]) = self.last_sign_secs(journal).filter(|_| lacks_time).map(when) {
-            timeline.push(format!("{time}  its last sign of life{day}"));
+            events.push(TimelineEntry::event(time, format!("its last sign of life{day}")));
         }
+        let timeline = events.iter().map(TimelineEntry::to_string).collect();
         let causes = spells.filter(|spell| onset.is_none() || spell.until_secs.is_none());
         let cause = causes.map(|spell| spell.trouble.clone()).max();
         let at = format!("{time} on {date}");
         Self {
-            before: Some(LastBoot { ending, at_secs, at, timeline, cause }),
+            before: Some(LastBoot { ending, at_secs, at, events, timeline, cause }),
             ..Self::first(boot_id)
         }
     }

@@ -34,6 +34,8 @@ fn a_reset_has_its_time_and_only_the_troubles_that_led_to_it() {
     assert_eq!((boot.ending, boot.at.as_str()), (Ending::Watchdog, "1080 on day"));
     let expected = ["1000  link 0, its only link, began to lose packets", "1018  it lost quorum"];
     assert_eq!(boot.timeline, expected);
+    assert_eq!(boot.events[1], TimelineEntry::event("1018", "it lost quorum"));
+    assert_eq!(LastBoot { events: Vec::new(), ..boot.clone() }.events(), boot.events);
     assert_eq!(boot.cause, Some(Trouble::NoQuorum));
 }
 

@@ -5,6 +5,7 @@
 
 use super::program::Program;
 use super::step::{Means, Precondition, Step};
+use super::timeline::TimelineEntry;
 use crate::change::{Plan, Proposed, Stage};
 use crate::net::link_quality::{KEEPS_GOING_DOWN, UNFIT};
 
@@ -41,12 +42,14 @@ pub fn steps(next: &str) -> Vec<Step> {
     steps
 }
 
-/// How every release begins a command in a text, and how `pvecmctl` does. The order matters.
-const COMMANDS_OF_THE_FRONT: [(&str, &str); 9] = [
-    ("kubectl pvecm", "pvecmctl"),
+/// How every release writes a command in a sentence, and how `pvecmctl` does. The order matters.
+/// Each has a backtick, which a quoted log line never has.
+const COMMANDS_OF_THE_FRONT: [(&str, &str); 10] = [
+    ("`kubectl pvecm", "`pvecmctl"),
     ("`kubectl-pvecm ", "`pvecmctl "),
     ("`kubectl ", "`pvecmctl kubectl "),
-    ("pvecm-agent doctor", "pvecmctl doctor"),
+    ("`pvecm-agent doctor", "`pvecmctl doctor"),
+    ("; pvecm-agent doctor`", "; pvecmctl doctor`"),
     ("`pvecm-agent copy", "`pvecmctl copy"),
     ("`pvecm-agent files", "`pvecmctl files"),
     ("`pvecm-agent host-edits", "`pvecmctl host-edits"),
@@ -54,7 +57,16 @@ const COMMANDS_OF_THE_FRONT: [(&str, &str); 9] = [
     ("`pvecm-server ", "`pvecmctl server "),
 ];
 
-/// A text, such as a condition's message, for a reader who has this program (ADR 38).
+/// The advice in the findings about a corosync.conf. Their other backticks enclose parts of the file.
+const ADVICE_IN_FINDINGS: [&str; 4] = [
+    "`kubectl pvecm conf lint FILE`",
+    "`kubectl pvecm conf convert FILE --to knet`",
+    "on one node run `kubectl-pvecm conf ",
+    "run `kubectl pvecm import ",
+];
+
+/// A sentence of ours, such as a condition's message, for a reader who has this program (ADR 38).
+/// Only its commands change, which are between backticks. It is not for evidence or for a value.
 #[must_use]
 pub fn for_reader(program: Program, text: &str) -> String {
     let names: &[(&str, &str)] = match program {
@@ -64,21 +76,23 @@ pub fn for_reader(program: Program, text: &str) -> String {
     names.iter().fold(text.to_owned(), |text, (stored, own)| text.replace(stored, own))
 }
 
-/// Such a text for a reader whose commands use this namespace anyway.
+/// The same for a finding about a corosync.conf, whose quotes of the file stay.
+#[must_use]
+pub fn finding_for_reader(program: Program, finding: &str) -> String {
+    let rename = |text: String, advice: &&str| text.replace(advice, &for_reader(program, advice));
+    ADVICE_IN_FINDINGS.iter().fold(finding.to_owned(), rename)
+}
+
+/// A sentence for a reader whose commands use this namespace anyway.
 #[must_use]
 pub fn without_namespace(namespace: &str, text: &str) -> String {
     let flag = format!(" -n {namespace}");
-    let Some(start) = text.find(Program::Plugin.name()) else { return text.to_owned() };
-    let mut parts = text[start..].split(&flag);
-    let mut shorter = format!("{}{}", &text[..start], parts.next().unwrap_or_default());
-    for rest in parts {
-        let is_other_namespace = rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '-');
-        if is_other_namespace {
-            shorter.push_str(&flag);
-        }
-        shorter.push_str(rest);
+    let mut parts: Vec<String> = text.split('`').map(str::to_owned).collect();
+    for command in parts.iter_mut().skip(1).filter(|it| it.starts_with(Program::Plugin.name())) {
+        *command = command.replace(&format!("{flag} "), " ");
+        command.truncate(command.strip_suffix(&flag).unwrap_or(command).len());
     }
-    shorter
+    parts.join("`")
 }
 
 fn precondition(next: &str) -> Option<(Precondition, &str)> {
@@ -101,10 +115,14 @@ pub fn is_ceph_objection(obstacle: &str) -> bool {
     obstacle.starts_with(CEPH_OBJECTS)
 }
 
-/// The time and the event in a line of a reboot's evidence. `None` for a remark.
+/// The timeline of a reboot that has only its lines.
 #[must_use]
-pub fn timed_event(line: &str) -> Option<(&str, &str)> {
-    line.split_once("  ")
+pub fn timeline<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<TimelineEntry> {
+    let entry = |line: &str| match line.split_once("  ") {
+        Some((time, event)) => TimelineEntry::event(time, event),
+        None => TimelineEntry::remark(line),
+    };
+    lines.map(entry).collect()
 }
 
 /// The node's local time in the headline of a reboot.

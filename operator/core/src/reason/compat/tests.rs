@@ -67,7 +67,9 @@ fn the_facts_in_released_messages_are_recognised() {
                      host. Bring the missing members back, or declare them dead";
     assert_eq!(postponed_cause(postponed), Some("n4 did not join"));
     assert_eq!(time_of_reboot("n1 was reset by the HA watchdog at 14:02"), Some("14:02"));
-    assert_eq!(timed_event("14:01:02  it lost quorum"), Some(("14:01:02", "it lost quorum")));
+    let entries =
+        [TimelineEntry::event("14:01:02", "it lost quorum"), TimelineEntry::remark("Why.")];
+    assert_eq!(timeline("14:01:02  it lost quorum\nWhy.".lines()), entries);
     let refusal = "the gateway 10.0.0.1 is not in the network of 10.6.0.1/24; set \
                    `spec.management.gateway`";
     assert_eq!(around_gateway_edit(refusal).map(|(_, after)| after), Some(""));
@@ -93,4 +95,12 @@ fn a_stored_command_gets_the_readers_program_once() {
     assert_eq!(for_reader(Program::Plugin, stored), stored);
     assert_eq!(for_reader(Program::Front, stored), on_node);
     assert_eq!(for_reader(Program::Front, on_node), on_node);
+}
+
+#[test]
+fn a_quote_in_a_sentence_stays() {
+    let quote = "sh: kubectl pvecm plan -n pve: not found; pvecm-agent doctor failed";
+    let stored = format!("{quote}; run `kubectl pvecm retry -n pve`, since {quote}");
+    let shown = for_reader(Program::Front, &without_namespace("pve", &stored));
+    assert_eq!(shown, format!("{quote}; run `pvecmctl retry`, since {quote}"));
 }
