@@ -57,3 +57,31 @@ pub fn next_repair(
 ) -> Option<String> {
     Some(planned_repair(Situation { setup, ..Situation::new(desired, observed) })?.summary)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{Refusal, guard, plan};
+    use crate::plan::tests::quorum_options::growing;
+    use crate::plan::{Blocker, State};
+
+    #[test]
+    fn plan_returns_the_plan_or_the_blocker_of_propose() {
+        let mut world = growing();
+        let planned = plan(&world.desired, &world.observed);
+        assert_eq!(planned.report.state, State::Proposing);
+        assert_eq!(planned, world.propose());
+        world.host(2).connected = false;
+        let blocked = plan(&world.desired, &world.observed);
+        assert_eq!(blocked.report.state, State::Blocked(Blocker::HostNotConnected));
+    }
+
+    #[test]
+    fn guard_returns_the_plan_or_the_refusal_of_prove() {
+        let world = growing();
+        let mut join = world.propose().plan.unwrap();
+        let proven = guard(join.clone(), &world.desired, &world.observed).unwrap();
+        assert_eq!(proven.stages, join.stages);
+        join.stages.clear();
+        assert_eq!(guard(join, &world.desired, &world.observed).map(drop), Err(Refusal::EmptyPlan));
+    }
+}

@@ -114,7 +114,7 @@ fn refuses_any_reload_while_authkeys_differ() {
         let stages = std::mem::take(&mut plan.stages);
         let plan =
             crate::change::Plan::proposed(plan.parent, plan.generation, plan.summary, stages);
-        assert_eq!(super::guard(plan, &world.desired, &world.observed).map(drop), refused);
+        assert_eq!(world.prove(plan).map(drop), refused);
     }
 }
 
@@ -132,7 +132,7 @@ fn an_unreported_authkey_blocks_only_a_rotation() {
     let mut world = rotating();
     world.host(2).authkey = None;
     let refused = Err(Refusal::AuthkeysDiffer { host: host(2) });
-    assert_eq!(super::guard(plan, &world.desired, &world.observed).map(drop), refused);
+    assert_eq!(world.prove(plan).map(drop), refused);
 
     let mut world = adding();
     world.host(2).authkey = None;

@@ -3,7 +3,7 @@
 use super::{edited, proposed, verdict};
 use crate::change::{Action, Course, Plan, Probe, Proposed, Stage};
 use crate::conf::{Cipher, Hash, TotemOptions, edit};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::plan::tests::world::{World, host, id, link, moved};
 use crate::situation::observed::{Absence, Claim};
 
@@ -19,7 +19,7 @@ fn moving() -> World {
 fn judged(spoil: fn(&mut World)) -> Result<(), Refusal> {
     let (plan, mut world) = (proposed(&moving()), moving());
     spoil(&mut world);
-    guard(plan, &world.desired, &world.observed).map(drop)
+    world.prove(plan).map(drop)
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn refuses_to_leave_out_a_node_that_has_returned() {
     let mut world = World::running(3, &[0]);
     moved(&mut world.desired.links[0]);
     world.host(3).absence = moving().host(3).absence.clone();
-    let verdict = guard(plan, &world.desired, &world.observed).map(drop);
+    let verdict = world.prove(plan).map(drop);
     assert_eq!(verdict, Err(Refusal::WrongGroup { stage: 1 }));
 }
 
@@ -117,7 +117,7 @@ fn refuses_vote_and_key_changes_while_a_node_is_away() {
     ];
     for (at, spoil) in spoils.into_iter().enumerate() {
         let (world, plan) = without(4, spoil);
-        let verdict = guard(plan, &world.desired, &world.observed).map(drop);
+        let verdict = world.prove(plan).map(drop);
         let is_named =
             matches!(&verdict, Err(Refusal::AwayIsNeeded { host: named, .. }) if *named == host(4));
         assert!(is_named, "{at}: {verdict:?}");
@@ -144,16 +144,16 @@ fn an_away_node_gets_only_a_known_or_specified_address() {
     let plan = proposed(&moving());
     let mut world = moving();
     world.host(3).addresses.clear();
-    let verdict = guard(plan.clone(), &world.desired, &world.observed).map(drop);
+    let verdict = world.prove(plan.clone()).map(drop);
     assert!(matches!(verdict, Err(Refusal::AddressNotOnHost { .. })), "{verdict:?}");
     world.node(3).addresses = [(link(0), "10.1.0.3".to_owned())].into();
-    assert_eq!(guard(plan, &world.desired, &world.observed).map(drop), Ok(()));
+    assert_eq!(world.prove(plan).map(drop), Ok(()));
     // For a connected host, only its interfaces count.
     let plan = proposed(&moving());
     let mut world = moving();
     world.node(2).addresses = [(link(0), "10.1.0.2".to_owned())].into();
     world.host(2).addresses.clear();
-    let verdict = guard(plan, &world.desired, &world.observed).map(drop);
+    let verdict = world.prove(plan).map(drop);
     assert!(matches!(verdict, Err(Refusal::AddressNotOnHost { .. })), "{verdict:?}");
 }
 

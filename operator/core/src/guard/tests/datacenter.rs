@@ -2,9 +2,8 @@
 
 use super::verdict;
 use crate::change::{Action, ConfText, Course, Plan, Stage};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, Digest};
-use crate::plan::plan;
 use crate::plan::tests::datacenter::line;
 use crate::plan::tests::world::{World, host};
 use crate::pve::datacenter::{
@@ -65,11 +64,9 @@ fn refuses_an_edit_that_differs_between_members() {
 
 #[test]
 fn refuses_to_overwrite_a_recent_edit() {
-    let plan = plan(&moving().desired, &moving().observed).plan.unwrap();
+    let plan = moving().propose().plan.unwrap();
     let mut world = moving();
-    let judged = |world: &World, plan: &Plan<_>| {
-        guard(plan.clone(), &world.desired, &world.observed).map(drop)
-    };
+    let judged = |world: &World, plan: &Plan<_>| world.prove(plan.clone()).map(drop);
     let refused = Err(Refusal::DatacenterReplaced { stage: 1, host: host(2) });
     world.host(2).datacenter = Some(DatacenterView::of(b"keyboard: de\n"));
     assert_eq!(judged(&world, &plan), refused);
@@ -97,11 +94,11 @@ fn refuses_a_line_that_is_not_in_the_spec() {
 
 #[test]
 fn refuses_a_member_without_exactly_one_unique_address() {
-    let plan = plan(&moving().desired, &moving().observed).plan.unwrap();
+    let plan = moving().propose().plan.unwrap();
     let judged = |spoil: fn(&mut World)| {
         let mut world = moving();
         spoil(&mut world);
-        guard(plan.clone(), &world.desired, &world.observed).map(drop)
+        world.prove(plan.clone()).map(drop)
     };
     let refused = |n| {
         let network = "10.1.2.0/24".parse().unwrap();

@@ -38,7 +38,7 @@ fn refuses_a_formation_whose_hosts_changed_after_planning() {
         let mut world = new_hosts(3);
         let plan = proposed(&world);
         spoil(&mut world);
-        guard(plan, &world.desired, &world.observed).map(drop)
+        world.prove(plan).map(drop)
     };
     assert_eq!(after(|world| world.host(1).guests = [100].into()), Ok(()));
     let has_guests = Refusal::ViewNotSound { host: host(3), why: "has guests" };

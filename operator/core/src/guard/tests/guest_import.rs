@@ -36,7 +36,7 @@ fn refuses_an_import_whose_hosts_changed_while_it_waited_for_approval() {
         let mut world = importing();
         let plan = proposed(&world);
         spoil(&mut world);
-        let refusal = guard(plan, &world.desired, &world.observed).unwrap_err();
+        let refusal = world.prove(plan).unwrap_err();
         assert_eq!(refusal.reason(), "ImportUnsafe");
         assert!(refusal.to_string().contains(message) && !refusal.may_pass(), "{refusal}");
     }
@@ -48,5 +48,5 @@ fn refuses_a_plain_join_of_a_host_that_has_asked_for_an_import_since() {
     let plan = proposed(&world);
     world.host(2).import.is_requested = true;
     let refusal = Refusal::ImportUnsafe { host: host(2), why: "the plan imports nothing" };
-    assert_eq!(guard(plan, &world.desired, &world.observed).map(drop), Err(refusal));
+    assert_eq!(world.prove(plan).map(drop), Err(refusal));
 }

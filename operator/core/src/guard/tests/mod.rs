@@ -2,9 +2,8 @@
 
 use crate::change::{Action, ConfText, Plan, Probe, Proposed, Stage};
 use crate::conf::{Document, NodeEntry, edit};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, Digest};
-use crate::plan::plan;
 use crate::plan::tests::world::{World, host, id, link, wanted_link};
 use crate::situation::observed::Claim;
 
@@ -39,7 +38,7 @@ fn voting() -> World {
 }
 
 fn proposed(world: &World) -> Plan<Proposed> {
-    plan(&world.desired, &world.observed).plan.expect("the planner should propose a plan")
+    world.propose().plan.expect("the planner should propose a plan")
 }
 
 /// Plans, lets the callback `spoil` damage the plan, and then runs the safety checks (guards) on
@@ -47,7 +46,7 @@ fn proposed(world: &World) -> Plan<Proposed> {
 fn verdict(world: &World, spoil: impl FnOnce(&mut Vec<Stage>)) -> Result<(), Refusal> {
     let mut plan = proposed(world);
     spoil(&mut plan.stages);
-    let verdict = guard(plan, &world.desired, &world.observed).map(drop);
+    let verdict = world.prove(plan).map(drop);
     if let Err(refusal) = &verdict {
         assert!(format!("{refusal:?}").starts_with(refusal.reason()), "{refusal:?}");
     }
@@ -131,7 +130,7 @@ fn refuses_other_changes_while_a_listed_node_is_unstarted() {
     let mut world = adding();
     let plan = proposed(&world);
     world = world.unstarted(3);
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert!(verdict.is_err(), "{verdict:?}");
 }
 
@@ -148,7 +147,7 @@ fn refuses_an_empty_or_outdated_plan() {
     let mut world = adding();
     let plan = proposed(&world);
     world.desired.generation = 2;
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::WrongGeneration { plan: 1, spec: 2 }));
 }
 
@@ -157,7 +156,7 @@ fn refuses_an_unknown_parent() {
     let mut plan = proposed(&adding());
     plan.parent.as_mut().unwrap().digest = Digest::of(b"other");
     let world = adding();
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::ParentUnknown));
 }
 
@@ -194,7 +193,7 @@ fn refuses_a_reserved_version() {
     let mut world = adding();
     let plan = proposed(&world);
     world.observed.reserved_version = ConfigVersion(8);
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::VersionNotAbove { stage: 1, version: ConfigVersion(8) }));
 }
 
@@ -245,7 +244,7 @@ fn refuses_a_change_while_a_member_is_unhealthy() {
         let mut world = adding();
         let plan = proposed(&world);
         spoil(&mut world);
-        let verdict = guard(plan, &world.desired, &world.observed);
+        let verdict = world.prove(plan);
         assert!(matches!(verdict, Err(Refusal::ViewNotSound { .. })), "{verdict:?}");
     }
 }
@@ -255,13 +254,13 @@ fn refuses_an_unsuitable_joiner_or_first_node() {
     let mut world = joining();
     let plan = proposed(&world);
     world.host(2).guests.insert(100);
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::ViewNotSound { host: host(2), why: "has guests" }));
     let mut world = joining();
     let plan = proposed(&world);
     world.host(2).pmxcfs_writable = false;
     let why = "has a read-only /etc/pve, so its guest list may be incomplete";
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::ViewNotSound { host: host(2), why }));
 
     // These hosts could not start or talk to the members, so their votes would be missing.
@@ -282,14 +281,14 @@ fn refuses_an_unsuitable_joiner_or_first_node() {
         let mut world = joining();
         let plan = proposed(&world);
         spoil(&mut world);
-        let verdict = guard(plan, &world.desired, &world.observed);
+        let verdict = world.prove(plan);
         assert_eq!(verdict, Err(Refusal::ViewNotSound { host: host(2), why }));
     }
 
     let mut world = World::new(2);
     let plan = proposed(&world);
     world.host(2).running_version = Some(ConfigVersion(0));
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::ViewNotSound { host: host(2), why: "already runs corosync" }));
 }
 
@@ -370,7 +369,7 @@ fn refuses_a_join_that_costs_the_first_node_quorum() {
         let back = String::from_utf8(back.unwrap().to_bytes()).unwrap();
         stage.back = Some(ConfText::new(extra_vote.back.as_ref().unwrap().version, back));
     }
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict.map(drop), Err(Refusal::NotQuorate { stage: 2, present: 1, expected: 2 }));
 }
 
@@ -411,7 +410,7 @@ fn refuses_to_remove_the_last_working_link_of_a_pair() {
     world.desired.links.pop();
     let plan = proposed(&world);
     world.host(2).link_faults.insert((link(0), id(3)));
-    let verdict = guard(plan, &world.desired, &world.observed).map(drop);
+    let verdict = world.prove(plan).map(drop);
     assert_eq!(verdict, Err(Refusal::NoVerifiedLink { stage: 1, one: id(2), other: id(3) }));
 }
 

@@ -4,13 +4,12 @@ use super::{edited, proposed, verdict};
 use crate::change::{Action, ConfText, Course, Parent, Plan, Proposed, Stage};
 use crate::conf::edit::{remove_device, remove_node, set, set_device, set_version};
 use crate::conf::{Document, LinkMode, QuorumDevice, SectionPath};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::common::guard::votes::check_quorum_options;
 use crate::kinds::qdevice::guard::{
     check_qdevice_stopped_for_change, check_quorum_without_qdevice,
 };
-use crate::plan::plan;
 use crate::plan::tests::qdevice::widowed;
 use crate::plan::tests::world::{World, host, id, read};
 use crate::situation::qdevice::{AlgorithmWish, DeviceWish, SecretView, Voter};
@@ -64,12 +63,12 @@ fn refuses_a_qdevice_change_while_it_votes() {
     });
     // It was started manually.
     let mut world = coming();
-    let mut plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let mut plan = world.propose().plan.unwrap();
     world.host(2).device.alive = true;
-    let refusal = guard(plan.clone(), &world.desired, &world.observed).map(drop);
+    let refusal = world.prove(plan.clone()).map(drop);
     assert_eq!(refusal, Err(Refusal::DeviceCasts { stage: 3, host: host(2) }));
     plan.stages.truncate(2);
-    assert_eq!(guard(plan, &world.desired, &world.observed).map(drop), Ok(()));
+    assert_eq!(world.prove(plan).map(drop), Ok(()));
 }
 
 #[test]
@@ -93,7 +92,7 @@ fn refuses_to_stop_a_qdevice_that_quorum_depends_on() {
     for (algorithm, expected) in [(AlgorithmWish::FfSplit, 5), (AlgorithmWish::Lms, 7)] {
         let mut world = World::running(4, &[0]).voting(algorithm);
         world.desired.device = Some(DeviceWish::Absent);
-        let plan = plan(&world.desired, &world.observed).plan.unwrap();
+        let plan = world.propose().plan.unwrap();
         assert_eq!(alone(&world, &plan), Ok(()));
         let world = world.without(&[3, 4]);
         let refusal = Err(Refusal::NotQuorate { stage: 1, present: 2, expected });
@@ -194,9 +193,9 @@ fn refuses_a_qdevice_that_is_not_in_the_spec() {
     });
     // The spec no longer has a QDevice.
     let mut world = coming();
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     world.desired.device = None;
-    let refusal = guard(plan, &world.desired, &world.observed).map(drop);
+    let refusal = world.prove(plan).map(drop);
     assert_eq!(refusal, Err(Refusal::DeviceUnwanted { stage: 3 }));
 }
 
@@ -224,10 +223,10 @@ fn requests_certificates_only_for_this_witness_and_cluster() {
     foreign(4, |stages| drop(stages[1].actions.remove(&host(1))));
     // Another cluster has registered the name since planning.
     let mut world = coming();
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     let name = world.desired.name.clone();
     world.witness().names.insert(name, "another".to_owned());
-    let refusal = guard(plan, &world.desired, &world.observed).map(drop);
+    let refusal = world.prove(plan).map(drop);
     assert_eq!(refusal, Err(Refusal::CertificateForeign { stage: 1, host: host(1) }));
 }
 
@@ -257,17 +256,17 @@ fn imports_only_the_secrets_certificate_encrypted_for_each_host() {
     // The Secret was deleted or became unusable after planning.
     for secret in [None, Some(SecretView::Unusable("it is gone".to_owned()))] {
         let mut world = lent();
-        let plan = plan(&world.desired, &world.observed).plan.unwrap();
+        let plan = world.propose().plan.unwrap();
         world.observed.secret = secret;
-        let refusal = guard(plan, &world.desired, &world.observed).map(drop);
+        let refusal = world.prove(plan).map(drop);
         assert_eq!(refusal, Err(Refusal::CertificateForeign { stage: 1, host: host(1) }));
     }
     // The spec now has a different address.
     let mut world = lent();
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     let address = "10.9.0.78".parse().unwrap();
     world.wanted().voter = Voter::External { address, secret: "qnetd".to_owned() };
-    let refusal = guard(plan, &world.desired, &world.observed).map(drop);
+    let refusal = world.prove(plan).map(drop);
     assert_eq!(refusal, Err(Refusal::DeviceUnwanted { stage: 2 }));
 }
 
@@ -298,7 +297,7 @@ fn refuses_a_qdevice_together_with_wait_for_all() {
         edited(&mut stage.config, waiting);
         stage.back.iter_mut().for_each(|back| edited(back, waiting));
     }
-    let refusal = guard(plan, &world.desired, &world.observed).map(drop);
+    let refusal = world.prove(plan).map(drop);
     assert_eq!(refusal, Err(Refusal::ArithmeticUnknown { stage: 3 }));
 }
 

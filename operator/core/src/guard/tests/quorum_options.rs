@@ -2,7 +2,7 @@
 
 use super::{proposed, rewrite, verdict};
 use crate::change::{Parent, Probe};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::plan::tests::quorum_options::growing;
 use crate::plan::tests::world::World;
 
@@ -46,7 +46,7 @@ fn verdict_with(mut world: World, old: &str, new: &str) -> Result<(), Refusal> {
             rewrite(conf, |text| text.replace(old, new));
         }
     }
-    guard(plan, &world.desired, &world.observed).map(drop)
+    world.prove(plan).map(drop)
 }
 
 #[test]

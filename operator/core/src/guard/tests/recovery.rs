@@ -3,7 +3,7 @@
 use super::{proposed, verdict};
 use crate::change::{Action, ConfText, Course, Parent, Risk, Stage};
 use crate::conf::{Document, SectionPath, edit};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::ids::ConfigVersion;
 use crate::plan::tests::recovery::{bereft, waiting};
 use crate::plan::tests::world::{World, host, id};
@@ -20,7 +20,7 @@ fn after(spoil: impl FnOnce(&mut World)) -> Result<(), Refusal> {
     let mut world = lost();
     let plan = proposed(&world);
     spoil(&mut world);
-    guard(plan, &world.desired, &world.observed).map(drop)
+    world.prove(plan).map(drop)
 }
 
 fn lowering(
@@ -68,7 +68,7 @@ fn refuses_to_recover_a_cluster_with_enough_votes() {
     for number in [1, 2, 3] {
         world.host(number).quorate = false;
     }
-    let enough = guard(plan, &world.desired, &world.observed);
+    let enough = world.prove(plan);
     assert_eq!(enough, Err(Refusal::RecoveryNotNeeded { host: host(1) }));
 }
 
@@ -175,7 +175,7 @@ fn refuses_a_recovery_while_the_witness_may_vote() {
         let mut world = world;
         let plan = proposed(&world);
         spoil(&mut world);
-        guard(plan, &world.desired, &world.observed).map(drop)
+        world.prove(plan).map(drop)
     };
     let may_vote = Err(Refusal::WitnessMayVote { host: "w1".parse().unwrap() });
     let two = || bereft(2, &[2], AlgorithmWish::Auto);
@@ -225,7 +225,7 @@ fn refuses_a_recovery_that_drops_wait_for_all() {
     let version = back.version;
     let old = edit::set_version(&Document::parse(conf.text.as_bytes()), version).unwrap();
     *back = ConfText::new(version, String::from_utf8(old.to_bytes()).unwrap());
-    let refusal = guard(plan, &world.desired, &world.observed).map(drop);
+    let refusal = world.prove(plan).map(drop);
     assert_eq!(refusal, Err(Refusal::ArithmeticUnknown { stage: 2 }));
 }
 
@@ -240,6 +240,6 @@ fn two_node_is_removed_only_with_a_dead_node() {
     world.host(2).stop();
     (world.host(2).absence, world.host(2).connected) = (None, true);
     world.desired.nodes.truncate(1);
-    let refusal = guard(plan, &world.desired, &world.observed).map(drop);
+    let refusal = world.prove(plan).map(drop);
     assert!(refusal.is_err(), "{refusal:?}");
 }

@@ -205,9 +205,9 @@ fn restart_rollback_must_keep_the_temporary_vote() {
 fn refuses_restarts_with_other_quorum_options() {
     let mut world = World::running(3, &[0]);
     world.desired.totem.link_mode = Some(LinkMode::Active);
-    let plan = crate::plan::plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     world.rewrite(|text| text.replace("votequorum\n", "votequorum\n  two_node: 1\n"));
-    assert!(crate::plan::plan(&world.desired, &world.observed).plan.is_none());
+    assert!(world.propose().plan.is_none());
     let mut plan = plan;
     let file = world.host(1).pmxcfs_file.clone().unwrap();
     plan.parent.as_mut().unwrap().digest = file.digest;
@@ -216,7 +216,7 @@ fn refuses_restarts_with_other_quorum_options() {
     {
         rewrite(text, |text| text.replace("votequorum\n", "votequorum\n  two_node: 1\n"));
     }
-    let verdict = crate::guard::guard(plan, &world.desired, &world.observed).map(drop);
+    let verdict = world.prove(plan).map(drop);
     assert_eq!(verdict, Err(Refusal::ArithmeticUnknown { stage: 2 }));
 }
 
@@ -307,13 +307,11 @@ fn refuses_a_needless_full_restart() {
 #[test]
 fn repeats_a_full_restart_only_if_a_daemon_has_the_old_value() {
     let mut world = stopping();
-    let planned = crate::plan::plan(&world.desired, &world.observed);
+    let planned = world.propose();
     world.apply(&planned.plan.unwrap());
     world.host(2).started_with.insert(IP_VERSION.to_owned(), "ipv6".to_owned());
-    let plan = crate::plan::plan(&world.desired, &world.observed).plan.unwrap();
-    let prove = |world: &World| {
-        crate::guard::guard(plan.clone(), &world.desired, &world.observed).map(drop)
-    };
+    let plan = world.propose().plan.unwrap();
+    let prove = |world: &World| world.prove(plan.clone()).map(drop);
     assert_eq!(prove(&world), Ok(()));
     world.host(2).started_with.insert(IP_VERSION.to_owned(), "ipv4".to_owned());
     assert_eq!(prove(&world), Err(Refusal::OutageNotNeeded { stage: 1 }));
@@ -344,9 +342,9 @@ fn refuses_a_full_restart_without_rollback_or_without_a_member() {
 #[test]
 fn refuses_a_full_restart_with_other_quorum_options() {
     let mut world = stopping();
-    let mut plan = crate::plan::plan(&world.desired, &world.observed).plan.unwrap();
+    let mut plan = world.propose().plan.unwrap();
     world.rewrite(|text| text.replace("votequorum\n", "votequorum\n  two_node: 1\n"));
-    assert!(crate::plan::plan(&world.desired, &world.observed).plan.is_none());
+    assert!(world.propose().plan.is_none());
     let file = world.host(1).pmxcfs_file.clone().unwrap();
     plan.parent.as_mut().unwrap().digest = file.digest;
     for text in
@@ -354,6 +352,6 @@ fn refuses_a_full_restart_with_other_quorum_options() {
     {
         rewrite(text, |text| text.replace("votequorum\n", "votequorum\n  two_node: 1\n"));
     }
-    let verdict = crate::guard::guard(plan, &world.desired, &world.observed).map(drop);
+    let verdict = world.prove(plan).map(drop);
     assert_eq!(verdict, Err(Refusal::ArithmeticUnknown { stage: 1 }));
 }

@@ -3,7 +3,7 @@
 use super::{joining, proposed, verdict};
 use crate::change::{Action, ConfText, Course, Risk, Stage, Tombstone};
 use crate::conf::{Document, edit};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, Fingerprint};
 use crate::plan::tests::world::{World, host, id};
 use crate::pve::inventory::InventoryState;
@@ -38,7 +38,7 @@ fn refuses_to_remove_a_node_that_is_in_the_spec() {
     let mut world = leaving();
     let plan = proposed(&world);
     world.desired.nodes.push(World::new(4).desired.nodes[3].clone());
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::DropsMember { stage: 2, node: id(4) }));
 }
 
@@ -48,7 +48,7 @@ fn refuses_to_remove_an_unclaimed_node() {
     let plan = proposed(&world);
     world.host(4).claim = crate::situation::observed::Claim::Free;
     // n4's host is no longer assigned to this cluster, so no host matches the node's name.
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::WrongName { stage: 1, name: "n4".to_owned() }));
 }
 
@@ -108,7 +108,7 @@ fn refuses_a_second_stopping_member() {
     for number in [1, 2, 4] {
         world.host(number).members = [1, 2, 4].map(id).into();
     }
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert!(matches!(verdict, Err(Refusal::SeveralMove { stage: 1 })), "{verdict:?}");
 }
 
@@ -140,7 +140,7 @@ fn refuses_a_removal_when_new_references_appear() {
         let mut world = leaving();
         let plan = proposed(&world);
         spoil(&mut world);
-        let verdict = guard(plan, &world.desired, &world.observed);
+        let verdict = world.prove(plan);
         assert_eq!(verdict, Err(Refusal::LeavesReferenced { stage: 1, host: host(4) }));
     }
 }
@@ -200,7 +200,7 @@ fn refuses_to_reuse_a_removed_node_id() {
         lives_alone: false,
     };
     world.host(1).tombstones.insert(tombstone);
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::NodeIdBuried { stage: 2, node: id(2) }));
 }
 
@@ -240,7 +240,7 @@ fn removes_a_dead_node_only_while_it_is_unreachable() {
     let judged = |spoil: fn(&mut World)| {
         let mut world = dead();
         spoil(&mut world);
-        guard(plan.clone(), &world.desired, &world.observed).map(drop)
+        world.prove(plan.clone()).map(drop)
     };
     assert_eq!(judged(|_| ()), Ok(()));
     let seen = Err(Refusal::DeadIsSeen { host: host(4) });
@@ -267,7 +267,7 @@ fn rotates_the_authkey_only_if_a_dead_node_has_it() {
     world.apply(&plan);
     world.observed.hosts.values_mut().for_each(|view| view.link_faults.clear());
     let exchange = proposed(&world);
-    assert_eq!(guard(exchange.clone(), &world.desired, &world.observed).map(drop), Ok(()));
+    assert_eq!(world.prove(exchange.clone()).map(drop), Ok(()));
     for view in world.observed.hosts.values_mut() {
         view.tombstones = view
             .tombstones
@@ -276,9 +276,9 @@ fn rotates_the_authkey_only_if_a_dead_node_has_it() {
             .map(|gone| Tombstone { keeps_key: None, ..gone })
             .collect();
     }
-    assert_eq!(guard(exchange.clone(), &world.desired, &world.observed).map(drop), Ok(()));
+    assert_eq!(world.prove(exchange.clone()).map(drop), Ok(()));
     world.host(4).authkey = None;
-    let verdict = guard(exchange, &world.desired, &world.observed);
+    let verdict = world.prove(exchange);
     assert!(matches!(verdict, Err(Refusal::ExchangeUnwanted { .. })), "{verdict:?}");
 }
 
@@ -293,7 +293,7 @@ fn does_not_rotate_twice_for_the_same_dead_node() {
     for view in world.observed.hosts.values_mut().filter(|view| view.connected) {
         view.authkey = Some(new);
     }
-    let verdict = guard(exchange, &world.desired, &world.observed);
+    let verdict = world.prove(exchange);
     assert!(matches!(verdict, Err(Refusal::ExchangeUnwanted { .. })), "{verdict:?}");
 }
 
@@ -307,13 +307,13 @@ fn refuses_to_leave_and_rejoin_in_one_plan() {
     world.apply(&plan);
     world.desired.nodes.push(World::new(4).desired.nodes[3].clone());
     let mut both = proposed(&world);
-    assert_eq!(guard(both.clone(), &world.desired, &world.observed).map(drop), Ok(()));
+    assert_eq!(world.prove(both.clone()).map(drop), Ok(()));
     let mut empty = world.clone();
     let gone = empty.host(4);
     (gone.pmxcfs_file, gone.disk_file, gone.pmxcfs_writable) = (None, None, true);
     gone.inventory_state = InventoryState::Read;
     both.stages.extend(proposed(&empty).stages);
-    let verdict = guard(both, &world.desired, &world.observed);
+    let verdict = world.prove(both);
     let why = "already has a corosync.conf";
     assert_eq!(verdict, Err(Refusal::ViewNotSound { host: host(4), why }));
 }
@@ -336,7 +336,7 @@ fn refuses_a_removal_when_a_host_became_unhealthy() {
         let mut world = leaving();
         let plan = proposed(&world);
         spoil(&mut world);
-        let verdict = guard(plan, &world.desired, &world.observed);
+        let verdict = world.prove(plan);
         assert!(matches!(verdict, Err(Refusal::ViewNotSound { .. })), "{verdict:?}");
     }
 }
@@ -363,7 +363,7 @@ fn a_joiner_must_receive_exactly_the_members_tombstones() {
     }
     let plan = proposed(&world);
     world.host(1).tombstones.insert(tombstone(7));
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert!(matches!(verdict, Err(Refusal::TombstonesNotHandedOn { .. })), "{verdict:?}");
 }
 
@@ -444,7 +444,7 @@ fn cleans_only_allowed_references_to_the_leaving_node() {
         let mut world = cleaning();
         let plan = proposed(&world);
         spoil(&mut world);
-        guard(plan, &world.desired, &world.observed).map(drop)
+        world.prove(plan).map(drop)
     };
     refused("n4", edited(|w| w.desired.rollout.removal = Removal::RefuseIfReferenced));
     let with = |node: &str, name: &str, names_others| {
@@ -468,7 +468,7 @@ fn cleans_only_allowed_references_to_the_leaving_node() {
     let alone = with("n4", "fast", false);
     let Action::CleanReferences { references, .. } = &alone[0] else { panic!("{alone:?}") };
     world.host(4).references = references.clone();
-    let verdict_of = |plan| guard(plan, &world.desired, &world.observed).map(drop);
+    let verdict_of = |plan| world.prove(plan).map(drop);
     refused("n4", verdict_of(plan.clone()));
     plan.stages[0].actions.insert(host(1), alone);
     refused("n4", verdict_of(plan));
@@ -491,6 +491,6 @@ fn references_must_be_cleaned_before_the_stop() {
     let mut world = cleaning();
     let plan = proposed(&world);
     world.host(4).guests = [100].into();
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     assert_eq!(verdict, Err(Refusal::LeavesReferenced { stage: 2, host: host(4) }));
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{proposed, verdict};
 use crate::change::{Action, Risk, Stage};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::plan::tests::world::{World, host};
 use crate::pve::references::{Reference, ReferenceKind};
 
@@ -33,7 +33,7 @@ fn refuses_a_shared_storage_added_after_planning() {
     let mut world = separating();
     let plan = proposed(&world);
     world.host(4).shared_storages = names(&["new", "san"]);
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     let storage = "new".to_owned();
     assert_eq!(verdict, Err(Refusal::StorageShared { stage: 1, host: host(4), storage }));
 }
@@ -66,7 +66,7 @@ fn actions_must_match_the_declared_way_of_leaving() {
     world.host(4).guests.clear();
     let plan = proposed(&world);
     world.host(4).lives_alone = true;
-    let verdict = guard(plan, &world.desired, &world.observed);
+    let verdict = world.prove(plan);
     let wrong = [
         Err(Refusal::ActionMisplaced { stage: 1, host: host(4) }),
         Err(Refusal::NotBuried { stage: 2 }),
@@ -103,7 +103,7 @@ fn refuses_a_separation_when_new_references_appear() {
         let plan = proposed(&world);
         world.host(4).references =
             [Reference { kind, name: "vm:100".to_owned(), names_others }].into();
-        guard(plan, &world.desired, &world.observed).map(drop)
+        world.prove(plan).map(drop)
     };
     let refused = Err(Refusal::LeavesReferenced { stage: 1, host: host(4) });
     assert_eq!(judged(ReferenceKind::HaResource, false), refused);

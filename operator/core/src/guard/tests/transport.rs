@@ -4,8 +4,7 @@ use super::{edited, rewrite, verdict};
 use crate::change::{Course, Probe, Risk};
 use crate::conf::edit;
 use crate::conf::{Cipher, Hash, TRANSPORT, TotemOptions, Transport};
-use crate::guard::{Refusal, guard};
-use crate::plan::plan;
+use crate::guard::Refusal;
 use crate::plan::tests::transport::{on_udpu, to_knet, to_udpu};
 use crate::plan::tests::world::{World, host};
 
@@ -17,12 +16,12 @@ fn timing() -> World {
 
 /// Plans for knet, then runs the guards while the hosts report udpu.
 fn on_old(world: &World) -> Result<(), Refusal> {
-    let proposed = plan(&world.desired, &world.observed).plan.unwrap();
+    let proposed = world.propose().plan.unwrap();
     let mut world = world.clone();
     for n in 1..=3 {
         world.host(n).started_with.insert(TRANSPORT.to_owned(), "udpu".to_owned());
     }
-    guard(proposed, &world.desired, &world.observed).map(drop)
+    world.prove(proposed).map(drop)
 }
 
 #[test]
@@ -52,8 +51,8 @@ fn refuses_a_live_change_on_udpu() {
 fn refuses_a_transport_that_is_not_in_the_spec() {
     let mut stays = to_knet(3);
     stays.desired.totem.transport = None;
-    let proposed = plan(&to_knet(3).desired, &to_knet(3).observed).plan.unwrap();
-    let verdict = guard(proposed, &stays.desired, &stays.observed).map(drop);
+    let proposed = to_knet(3).propose().plan.unwrap();
+    let verdict = stays.prove(proposed).map(drop);
     assert_eq!(verdict, Err(Refusal::TransportUnwanted { stage: 1, to: Transport::Knet }));
 }
 
@@ -94,10 +93,10 @@ fn refuses_unrelated_edits_in_a_transport_change() {
 #[test]
 fn refuses_to_enable_encryption_if_a_member_has_no_authkey() {
     let world = to_knet(3);
-    let proposed = plan(&world.desired, &world.observed).plan.unwrap();
+    let proposed = world.propose().plan.unwrap();
     let mut lacking = world;
     lacking.host(2).authkey = None;
-    let verdict = guard(proposed, &lacking.desired, &lacking.observed).map(drop);
+    let verdict = lacking.prove(proposed).map(drop);
     assert_eq!(verdict, Err(Refusal::AuthkeysDiffer { host: host(2) }));
 }
 
@@ -106,9 +105,9 @@ fn refuses_to_enable_encryption_if_a_member_has_no_authkey() {
 fn refuses_to_drop_encryption_unless_the_spec_says_so() {
     let kept = TotemOptions { cipher: None, hash: None, ..to_udpu().desired.totem };
     let mut world = to_udpu();
-    let proposed = plan(&world.desired, &world.observed).plan.unwrap();
+    let proposed = world.propose().plan.unwrap();
     world.desired.totem = kept;
-    let verdict = guard(proposed, &world.desired, &world.observed).map(drop);
+    let verdict = world.prove(proposed).map(drop);
     let (cipher, hash) = (Cipher::None, Hash::None);
     assert_eq!(verdict, Err(Refusal::CryptoMoves { stage: 1, cipher, hash }));
 }
@@ -142,11 +141,11 @@ fn refuses_a_transport_change_with_a_lower_risk_or_without_probes() {
 fn repeats_a_transport_change_only_if_a_daemon_has_the_old_one() {
     let mut world = on_udpu(3);
     world.desired.totem.transport = Some(Transport::Knet);
-    let first = plan(&world.desired, &world.observed).plan.unwrap();
+    let first = world.propose().plan.unwrap();
     world.apply(&first);
     world.host(2).started_with.insert(TRANSPORT.to_owned(), "udpu".to_owned());
-    let again = plan(&world.desired, &world.observed).plan.unwrap();
-    let prove = |world: &World| guard(again.clone(), &world.desired, &world.observed).map(drop);
+    let again = world.propose().plan.unwrap();
+    let prove = |world: &World| world.prove(again.clone()).map(drop);
     assert_eq!(prove(&world), Ok(()));
     world.host(2).started_with.insert(TRANSPORT.to_owned(), "knet".to_owned());
     assert_eq!(prove(&world), Err(Refusal::OutageNotNeeded { stage: 1 }));

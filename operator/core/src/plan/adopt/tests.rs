@@ -10,7 +10,8 @@ use crate::conf::{Cipher, Hash, Transport};
 use crate::ids::{ConfigVersion, Digest, Fingerprint};
 use crate::plan::tests::transport::on_udpu;
 use crate::plan::tests::world::{World, host, id, link, wanted_link};
-use crate::plan::{State, plan};
+use crate::plan::{State, propose};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::{Claim, KeyView};
 
@@ -75,7 +76,7 @@ fn of_pve5() -> World {
 fn edits_a_proxmox_ve_5_interface_section_in_place() {
     let mut world = of_pve5();
     world.desired.links[0].options.priority = Some(5);
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     let text = &plan.stages[0].config.text;
     assert!(text.contains("knet_link_priority: 5"), "{text}");
     assert_eq!(text.matches("interface {").count(), 1, "{text}");
@@ -88,7 +89,7 @@ fn adds_a_link_that_has_a_leftover_section() {
     let leftover = "  interface {\n    linknumber: 1\n  }\n  ip_version";
     world.rewrite(|text| text.replace("  ip_version", leftover));
     world.desired.links = vec![wanted_link(0, None), wanted_link(1, None)];
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     let text = &plan.stages[0].config.text;
     assert_eq!(text.matches("linknumber: 1").count(), 1, "{text}");
 }
@@ -107,7 +108,7 @@ fn the_adopted_spec_plans_no_change() {
     ];
     for (name, world) in clusters {
         let (desired, _) = adopted(&world);
-        let report = plan(&desired, &world.observed).report;
+        let report = propose(Situation::new(&desired, &world.observed)).planned.report;
         assert_eq!(report.state, State::Settled, "{name}: {}", report.sentence);
     }
 }

@@ -4,8 +4,7 @@ use super::drift::edit_disk;
 use super::goldens::{blocks, round, settles};
 use super::world::{World, host, id, link, moved, read, wanted_link};
 use crate::conf::{Cipher, Hash, IpVersion, LinkMode, LoggingOptions, Switch, TotemOptions};
-use crate::guard::guard;
-use crate::plan::{Blocker, plan};
+use crate::plan::Blocker;
 
 /// n3 of three is away for repair, and the cluster matches the spec.
 fn repair() -> World {
@@ -41,7 +40,7 @@ fn timing_logging_and_links_change_without_an_away_member() {
 
 #[test]
 fn the_report_names_an_away_member() {
-    let report = plan(&repair().desired, &repair().observed).report;
+    let report = repair().propose().report;
     assert_eq!(report.sentence, "prod matches the spec on n1, n2");
     assert_eq!(report.waiting_for, ["n3 is away (new board) and catches up when it returns"]);
 }
@@ -71,11 +70,11 @@ fn an_away_member_whose_corosync_runs_blocks_changes() {
     for (spoil, evidence) in spoils {
         let mut world = repair();
         world.desired.totem.token_millis = Some(5000);
-        let before = plan(&world.desired, &world.observed).plan.unwrap();
+        let before = world.propose().plan.unwrap();
         spoil(&mut world);
         let message = blocks(&world, Blocker::HostNotConnected);
         assert!(message.contains(evidence) && message.contains("(new board)"), "{message}");
-        assert!(guard(before, &world.desired, &world.observed).is_err());
+        assert!(world.prove(before).is_err());
     }
 }
 
@@ -89,7 +88,7 @@ fn a_reconnected_away_member_takes_part() {
     assert!(output.contains("kubectl pvecm host back n3"), "{output}");
     let mut world = World::running(3, &[0]);
     world.host(3).absence = repair().host(3).absence.clone();
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.sentence, "prod matches the spec on n1, n2, n3");
 }
 
@@ -185,7 +184,7 @@ fn a_node_that_never_joined_cannot_be_away() {
 fn stages_exclude_an_away_member_but_keep_its_entry() {
     let mut world = repair();
     moved(&mut world.desired.links[0]);
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     for stage in &plan.stages {
         assert!(stage.group.keys().copied().eq([id(1), id(2)]), "{:?}", stage.group);
         assert_eq!(read(&stage.config).nodes.len(), 3, "its entry stays");

@@ -4,13 +4,13 @@
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Hash, TotemOptions};
 use crate::ids::{ConfigVersion, Fingerprint};
-use crate::plan::{Blocker, State, plan};
+use crate::plan::{Blocker, State};
 use crate::pve::ha::HaState;
 use crate::situation::join_requirements::StrayName;
 use crate::situation::observed::{Claim, FileView};
 
 fn blocks(world: &World, blocker: Blocker, named: &str) {
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(blocker), "{}", planned.report.sentence);
     assert!(planned.report.sentence.contains(named), "{}", planned.report.sentence);
     assert_eq!(planned.plan, None);
@@ -20,7 +20,7 @@ fn blocks(world: &World, blocker: Blocker, named: &str) {
 fn joining() -> World {
     let mut world = World::new(3);
     world.install(&[(1, 1), (2, 1)], &[0]);
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
     world
 }
 
@@ -245,7 +245,7 @@ fn last_man_standing_blocks_a_join_but_not_a_link() {
     world.desired.links.push(wanted_link(1, None));
     blocks(&world, Blocker::QuorumOptionsNotSupported, "last_man_standing");
     world.desired.nodes.pop();
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
 }
 
 #[test]
@@ -307,7 +307,7 @@ fn a_link_without_a_fallback_does_not_move() {
     blocks(&moving(), Blocker::NoSpareLink, "link 3");
     let mut world = moving();
     world.host(1).link_faults.remove(&(link(6), id(2)));
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
 }
 
 #[test]
@@ -345,7 +345,7 @@ fn a_missing_or_unsuitable_host_blocks_creation() {
 fn rotating() -> World {
     let mut world = World::running(3, &[0]);
     world.desired.key_generation = 1;
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
     world
 }
 
@@ -365,7 +365,7 @@ fn a_rotation_needs_known_authkeys_and_public_keys() {
     );
     let mut maker = rotating();
     maker.host(1).sealing_key = None;
-    assert_eq!(plan(&maker.desired, &maker.observed).report.state, State::Proposing);
+    assert_eq!(maker.propose().report.state, State::Proposing);
 }
 
 #[test]
@@ -381,7 +381,7 @@ fn members_with_different_authkeys_are_not_reloaded() {
     let mut world = World::running(3, &[0]);
     differ(&mut world);
     replace_in_config(&mut world, "  secauth: on\n", "");
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
+    assert_eq!(world.propose().report.state, State::Settled);
     let (cipher, hash) = (Some(Cipher::Aes256), Some(Hash::Sha256));
     world.desired.totem = TotemOptions { cipher, hash, ..TotemOptions::default() };
     blocks(&world, Blocker::AuthkeysDiffer, "n3");
@@ -414,7 +414,7 @@ fn mixed_corosync_versions_block_reloads() {
     for (number, of) in [(1, "3.1.7-1"), (2, "3.1.7-pve1"), (3, "3.1.9-pve1")] {
         version(&mut world, number, of);
     }
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
+    assert_eq!(world.propose().report.state, State::Settled);
     world.desired.links.push(wanted_link(1, None));
     blocks(
         &world,
@@ -422,12 +422,12 @@ fn mixed_corosync_versions_block_reloads() {
         "n1 has corosync 3.1.7-1 and n3 has corosync 3.1.9-pve1",
     );
     version(&mut world, 3, "3.1.7-2");
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
     // Quorum recovery does not wait for an upgrade.
     let mut lost = World::running(5, &[0]).without(&[3, 4, 5]);
     version(&mut lost, 1, "3.1.7-1");
     version(&mut lost, 2, "3.1.9-1");
-    assert_eq!(plan(&lost.desired, &lost.observed).report.state, State::Proposing);
+    assert_eq!(lost.propose().report.state, State::Proposing);
 }
 
 #[test]
@@ -440,7 +440,7 @@ fn members_that_fail_the_join_requirements_only_cause_warnings() {
     let (name, own) = ("n1".to_owned(), "10.0.0.1".parse().unwrap());
     let here = ["10.0.0.9".parse().unwrap()].into();
     world.host(2).fitness.stray_names = vec![StrayName { name, here, own }];
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Settled);
     let output = report.waiting_for.join("; ");
     assert!(output.contains("nothing listens on port 22 of n1"), "{output}");

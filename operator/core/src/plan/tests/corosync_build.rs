@@ -5,9 +5,9 @@ use super::transport::{on_udpu, to_knet, to_udpu};
 use super::world::World;
 use crate::change::feature::Feature;
 use crate::conf::{Cipher, Hash};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::ids::Fingerprint;
-use crate::plan::{Blocker, State, plan, propose};
+use crate::plan::{Blocker, State, propose};
 use crate::reason::Cause;
 
 pub(super) const DEFAULT_BUILD: &[Feature] =
@@ -38,7 +38,7 @@ pub(super) fn set_crypto(world: &mut World, cipher: Cipher, hash: Hash) {
 }
 
 fn remarks(world: &World) -> String {
-    plan(&world.desired, &world.observed).report.waiting_for.join("\n")
+    world.propose().report.waiting_for.join("\n")
 }
 
 #[track_caller]
@@ -134,7 +134,7 @@ fn a_default_build_refuses_a_spec_without_encryption() {
         assert!(message.contains("on n1, n2, n3 is built to require encryption"), "{message}");
 
         set_crypto(&mut world, Cipher::Aes256, Hash::Sha256);
-        let state = plan(&world.desired, &world.observed).report.state;
+        let state = world.propose().report.state;
         assert!(matches!(state, State::Settled | State::Proposing), "{state:?}");
     }
 }
@@ -186,10 +186,10 @@ fn a_default_build_needs_matching_authkeys_without_encryption_settings() {
     let mut world = cluster(3, "");
     world.desired.totem.token_millis = Some(5000);
     world.host(2).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
-    let proposed = plan(&world.desired, &world.observed).plan.unwrap();
+    let proposed = world.propose().plan.unwrap();
 
     upgrade(&mut world, &[1, 2, 3], DEFAULT_BUILD);
     refused(&world, Blocker::AuthkeysDiffer.into());
-    let refusal = guard(proposed, &world.desired, &world.observed).unwrap_err();
+    let refusal = world.prove(proposed).unwrap_err();
     assert!(matches!(refusal, Refusal::AuthkeysDiffer { .. }), "{refusal}");
 }

@@ -5,7 +5,7 @@ use super::world::{World, host, wanted_link};
 use crate::change::{Action, Course, Plan, Proposed, Risk};
 use crate::ids::Digest;
 use crate::plan::drift::differences;
-use crate::plan::{Blocker, State, plan};
+use crate::plan::{Blocker, State};
 use crate::pve::datacenter::{
     DatacenterView, Lines, Traffic, Transfer, TransferType, TransferWish,
 };
@@ -66,7 +66,7 @@ fn sets_a_network_in_one_live_stage_without_touching_corosync() {
             .all(|a| *a == Action::WriteDatacenterConfig(write.clone()))
     );
     world.apply(&plan);
-    let report = crate::plan::plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!((report.state, report.waiting_for), (State::Settled, vec![]));
 }
 
@@ -78,14 +78,14 @@ fn a_type_keeps_the_current_network_and_default_removes_the_line() {
     assert_eq!(lines(&proven(&insecure))[&Traffic::Migration], expected);
     assert_eq!(lines(&proven(&wanting(text, TransferWish::NoLine)))[&Traffic::Migration], None);
     let same = wanting(text, TransferWish::Type(TransferType::Secure));
-    assert_eq!(plan(&same.desired, &same.observed).plan, None);
+    assert_eq!(same.propose().plan, None);
 }
 
 #[test]
 fn ignores_unmanaged_lines() {
     let mut world = World::running(3, &[0]);
     set_file(&mut world, "migration: insecure\nreplication: unsafe\n");
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
+    assert_eq!(world.propose().report.state, State::Settled);
     let mut one = on_lan("replication: unsafe\n");
     assert_eq!(lines(&proven(&one)).into_keys().collect::<Vec<_>>(), [Traffic::Migration]);
     one.desired.datacenter.insert(Traffic::Replication, TransferWish::NoLine);
@@ -124,7 +124,7 @@ fn waits_until_all_members_report_the_same_file() {
     assert!(blocks(&world, Blocker::DatacenterUnknown).contains("n2 has not reported"));
     let mut bare = World::running(3, &[0]);
     bare.host(2).datacenter = None;
-    assert_eq!(plan(&bare.desired, &bare.observed).report.state, State::Settled, "not managed");
+    assert_eq!(bare.propose().report.state, State::Settled, "not managed");
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn an_away_member_only_needs_an_address_in_its_last_report() {
 fn links_come_first() {
     let mut world = on_lan("");
     world.desired.links.push(wanted_link(1, None));
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert!(
         report.waiting_for.contains(&"Change datacenter.cfg: migration".to_owned()),
         "{report:?}"
@@ -166,7 +166,7 @@ fn links_come_first() {
 fn warns_of_a_node_that_lost_its_address() {
     let mut world = on_lan("migration: secure,network=10.1.2.0/24\n");
     world.host(2).addresses.clear();
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Settled);
     let warning = "n2 has no address in 10.1.2.0/24, the network of `migration`: guests cannot be \
                    moved to or from there";
@@ -192,7 +192,7 @@ fn a_manually_changed_line_is_shown_and_reverted_or_reported() {
     assert_eq!(shown, [expected]);
     assert_eq!(lines(&proven(&world))[&Traffic::Migration], Some(secure(Some(LAN))));
     world.desired.rollout.drift = Drift::Report;
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Reported);
+    assert_eq!(world.propose().report.state, State::Reported);
     // A new value in the spec is an ordinary change.
     let setting = TransferWish::Type(TransferType::Insecure);
     world.desired.datacenter.insert(Traffic::Migration, setting);

@@ -3,8 +3,8 @@
 use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::Risk;
-use crate::guard::{Refusal, guard};
-use crate::plan::{Blocker, State, plan};
+use crate::guard::Refusal;
+use crate::plan::{Blocker, State};
 use crate::pve::ha::HaState;
 use crate::situation::observed::Absence;
 
@@ -70,7 +70,7 @@ fn a_dead_node_that_returns_archives_its_files_despite_old_guests() {
 #[test]
 fn the_removal_of_a_dead_node_has_the_risk_of_a_node_restart() {
     let world = dead();
-    assert_eq!(plan(&world.desired, &world.observed).plan.unwrap().risk(), Risk::NodeRestart);
+    assert_eq!(world.propose().plan.unwrap().risk(), Risk::NodeRestart);
 }
 
 #[test]
@@ -83,13 +83,13 @@ fn a_reachable_node_is_not_removed_as_dead() {
     ];
     for (spoil, evidence) in spoils {
         let mut world = dead();
-        let before = plan(&world.desired, &world.observed).plan.unwrap();
+        let before = world.propose().plan.unwrap();
         spoil(&mut world);
-        let planned = plan(&world.desired, &world.observed);
+        let planned = world.propose();
         assert_eq!(planned.report.state, State::Blocked(Blocker::DeadIsSeen));
         let message = planned.report.sentence;
         assert!(message.contains(evidence) && message.contains("(PDU port 7 off)"), "{message}");
-        let verdict = guard(before, &world.desired, &world.observed).unwrap_err();
+        let verdict = world.prove(before).unwrap_err();
         let is_expected =
             matches!(verdict, Refusal::DeadIsSeen { .. } | Refusal::ViewNotSound { .. });
         assert!(is_expected, "{verdict:?}");
@@ -102,7 +102,7 @@ fn the_watchdog_of_a_dead_node_is_ignored() {
     world.host(4).ha = HaState::Active;
     super::goldens::proven(&world);
     world.host(3).ha = HaState::Active;
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::HaNotIdle));
 }
 
@@ -112,20 +112,20 @@ fn a_dead_node_is_not_removed_without_quorum() {
     for number in 1..4 {
         world.host(number).quorate = false;
     }
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
 }
 
 #[test]
 fn guests_block_the_removal_of_a_dead_node() {
     let mut world = dead();
-    let before = plan(&world.desired, &world.observed).plan.unwrap();
+    let before = world.propose().plan.unwrap();
     world.host(4).guests = [100].into();
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
     let message = planned.report.sentence;
     assert!(message.contains("move the files of its guests from /etc/pve/nodes/n4"), "{message}");
-    let verdict = guard(before, &world.desired, &world.observed);
+    let verdict = world.prove(before);
     assert_eq!(verdict, Err(Refusal::LeavesReferenced { stage: 1, host: host(4) }));
 }
 
@@ -143,7 +143,7 @@ fn a_quorate_cluster_removes_dead_nodes_one_by_one() {
     }
     let mut world = World::running(5, &[0]).without(&[4, 5]);
     world.host(5).absence = None;
-    assert!(matches!(plan(&world.desired, &world.observed).report.state, State::Blocked(_)));
+    assert!(matches!(world.propose().report.state, State::Blocked(_)));
 }
 
 #[test]

@@ -5,10 +5,10 @@ use super::qdevice::widowed;
 use super::world::{World, host};
 use crate::change::{Action, Course, Plan, Proposed};
 use crate::conf::Debugging;
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, Digest};
 use crate::plan::drift::HostDrift;
-use crate::plan::{Blocker, State, plan, projection};
+use crate::plan::{Blocker, State, projection};
 use crate::situation::desired::Drift;
 use crate::situation::observed::LastSynced;
 use crate::situation::qdevice::AlgorithmWish;
@@ -76,8 +76,8 @@ fn a_reload_does_not_end_a_forced_quorum() {
     for options in ["", "wait_for_all: 1"] {
         let mut world = edited_daemon(1).with_options(options).without(&[2, 3]);
         (world.host(1).quorate, world.host(1).pmxcfs_writable) = (true, true);
-        let reload = plan(&world.desired, &world.observed).plan.unwrap();
-        let verdict = guard(reload, &world.desired, &world.observed).map(drop);
+        let reload = world.propose().plan.unwrap();
+        let verdict = world.prove(reload).map(drop);
         assert_eq!(verdict, Err(Refusal::NotQuorate { stage: 1, present: 1, expected: 3 }));
     }
 }
@@ -103,7 +103,7 @@ fn restores_all_disks_before_any_reload() {
     let spoiled = |spoil: fn(&mut Vec<crate::change::Stage>)| {
         let mut plan = plan.clone();
         spoil(&mut plan.stages);
-        guard(plan, &world.desired, &world.observed).unwrap_err()
+        world.prove(plan).unwrap_err()
     };
     let refusal = spoiled(|stages| stages.swap(0, 1));
     assert!(matches!(refusal, Refusal::ViewNotSound { .. }), "{refusal:?}");
@@ -121,7 +121,7 @@ fn restores_all_disks_before_any_reload() {
 fn waits_for_a_host_that_has_only_just_changed() {
     let mut world = edited_disk(3);
     world.host(3).drift.clear();
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::HostsDisagree));
 }
 
@@ -132,7 +132,7 @@ fn does_not_restore_a_config_that_no_member_runs() {
         edit_disk(&mut world, number);
         world.host(number).running_version = Some(ConfigVersion(8));
     }
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::HostsDisagree));
 }
 
@@ -148,7 +148,7 @@ pub(super) fn managed() -> World {
 fn reverts_a_managed_key_that_was_edited_in_etc_pve() {
     let mut world = managed();
     world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     assert_eq!(plan.stages[0].course, Course::Write);
     assert!(plan.stages[0].config.text.contains("token_coefficient: 125"));
 }
@@ -157,7 +157,7 @@ fn reverts_a_managed_key_that_was_edited_in_etc_pve() {
 fn keeps_an_unmanaged_key_that_was_edited_in_etc_pve() {
     let mut world = managed();
     world.rewrite(|text| text.replace("debug: off", "debug: on"));
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
+    assert_eq!(world.propose().report.state, State::Settled);
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn report_mode_does_not_revert_drift() {
     edited.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
     for mut world in [edited, edited_disk(3), edited_daemon(3)] {
         world.desired.rollout.drift = Drift::Report;
-        let planned = plan(&world.desired, &world.observed);
+        let planned = world.propose();
         assert_eq!(planned.report.state, State::Reported, "{}", planned.report.sentence);
         assert_eq!(planned.plan, None);
     }
@@ -180,12 +180,12 @@ fn report_mode_keeps_manual_edits_in_an_adopted_cluster() {
     world.desired.rollout.drift = Drift::Report;
     let digest = world.observed.file_in_force().unwrap().digest;
     world.observed.met = Some(LastSynced { generation: 1, digest });
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
+    assert_eq!(world.propose().report.state, State::Settled);
     world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Reported);
+    assert_eq!(world.propose().report.state, State::Reported);
     // A new generation of the spec is applied.
     world.desired.generation = 2;
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
 }
 
 #[test]
@@ -195,11 +195,11 @@ fn a_second_manual_edit_is_recognised_after_the_first_was_kept() {
     world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
     world.desired.totem.token_coefficient_millis = Some(300);
     (world.desired.generation, world.observed.obeyed_generation) = (2, Some(1));
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
+    assert_eq!(world.propose().report.state, State::Settled);
     let digest = world.observed.file_in_force().unwrap().digest;
     world.observed.met = Some(LastSynced { generation: 2, digest });
     world.rewrite(|text| text.replace("token_coefficient: 300", "token_coefficient: 400"));
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Reported);
+    assert_eq!(world.propose().report.state, State::Reported);
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn report_mode_still_applies_a_spec_change() {
     world.desired.rollout.drift = Drift::Report;
     world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
     world.desired.totem.token_millis = Some(4000);
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
 }
 
 /// An administrator may be debugging. An unmanaged logging key is reported but not reverted.
@@ -216,7 +216,7 @@ fn report_mode_still_applies_a_spec_change() {
 fn reverts_runtime_debug_logging_only_if_the_spec_manages_it() {
     let mut world = World::running(3, &[0]);
     world.host(2).drift = vec![drift("logging.debug", ["off", "off", "on"])];
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Settled);
+    assert_eq!(world.propose().report.state, State::Settled);
     world.desired.logging.debug = Some(Debugging::Off);
     let plan = proven(&world);
     assert_eq!(acts(&plan), [vec![("n2".to_owned(), Action::Reload {})]]);

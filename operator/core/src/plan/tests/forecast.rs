@@ -4,8 +4,8 @@ use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host, link, wanted_link};
 use crate::change::Risk;
 use crate::conf::{IpVersion, LinkMode};
-use crate::guard::{Refusal, guard};
-use crate::plan::{Blocker, State, forecast, plan};
+use crate::guard::Refusal;
+use crate::plan::{Blocker, State, forecast};
 use crate::situation::qdevice::AlgorithmWish;
 
 /// n1 to n3 run. The spec names n4 in place of n3.
@@ -131,8 +131,8 @@ pub(super) fn ipv6_link() -> World {
 #[test]
 fn a_file_that_corosync_would_reject_is_refused_by_a_guard() {
     let world = ipv6_link();
-    let proposed = plan(&world.desired, &world.observed).plan.unwrap();
-    let refusal = guard(proposed, &world.desired, &world.observed).map(drop).unwrap_err();
+    let proposed = world.propose().plan.unwrap();
+    let refusal = world.prove(proposed).map(drop).unwrap_err();
     assert!(matches!(refusal, Refusal::ConfigInvalid { stage: 1, .. }), "{refusal}");
     assert!(refusal.to_string().contains("ip_version"), "{refusal}");
 }
@@ -183,7 +183,7 @@ fn a_host_with_another_corosync_version_does_not_join() {
     let join = proven(&world);
     world.host(4).fitness.corosync_version = Some("3.1.9-pve2".to_owned());
     assert!(blocks(&world, Blocker::VersionsDiffer).contains("n4 has corosync 3.1.9-pve2"));
-    let refusal = guard(join, &world.desired, &world.observed).map(drop).unwrap_err();
+    let refusal = world.prove(join).map(drop).unwrap_err();
     assert!(matches!(refusal, Refusal::ViewNotSound { .. }), "{refusal}");
 }
 
@@ -193,7 +193,7 @@ fn the_one_member_with_another_corosync_version_can_be_removed() {
     with_corosync(&mut world, &["3.1.10-pve1", "3.1.10-pve1", "3.1.10-pve1", "3.1.9-pve2"]);
     let mut other = world.clone();
     world.desired.nodes.pop();
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
     round(&mut world);
     settles(&world);
     other.desired.nodes.remove(0);

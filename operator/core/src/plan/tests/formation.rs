@@ -3,8 +3,7 @@
 use super::world::{World, host, id, read};
 use crate::change::feature::Feature;
 use crate::change::{Plan, Proposed};
-use crate::guard::guard;
-use crate::plan::{Blocker, State, forecast, plan};
+use crate::plan::{Blocker, State, forecast};
 
 /// Standalone hosts whose agents have all features.
 pub(crate) fn new_hosts(nodes: u32) -> World {
@@ -17,9 +16,9 @@ pub(crate) fn new_hosts(nodes: u32) -> World {
 
 /// Returns the next plan, which the guards accept, and the summaries of the changes after it.
 fn planned(world: &World) -> (Plan<Proposed>, Vec<String>) {
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     let next = planned.plan.unwrap_or_else(|| panic!("{:?}", planned.report));
-    guard(next.clone(), &world.desired, &world.observed).unwrap();
+    world.prove(next.clone()).unwrap();
     let later = forecast(&world.desired, &world.observed, &next.stages);
     assert_eq!(later.blocked, None);
     (next, later.changes.into_iter().map(|change| change.summary).collect())
@@ -52,7 +51,7 @@ fn the_first_node_of_the_spec_keeps_its_database_whatever_its_id_and_votes() {
 fn guests_on_another_node_block_the_formation() {
     let mut world = new_hosts(3);
     world.host(2).guests = [100].into();
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Blocked(Blocker::GuestsOnJoiner));
 }
 

@@ -8,9 +8,8 @@ use crate::conf::{
     Cipher, Compression, Config, Debugging, Hash, IP_VERSION, IpVersion, LINK_MODE, LinkMode,
     LoggingOptions, Priority, Switch, TotemOptions,
 };
-use crate::guard::guard;
 use crate::net::link_quality::Limits;
-use crate::plan::{Blocker, State, plan};
+use crate::plan::{Blocker, State};
 
 /// Formats a plan for review.
 fn shown<S>(plan: &Plan<S>) -> String {
@@ -36,35 +35,35 @@ fn shown<S>(plan: &Plan<S>) -> String {
 /// Asserts that planning stops for this reason (blocker), and returns the message.
 #[track_caller]
 pub(super) fn blocks(world: &World, blocker: Blocker) -> String {
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Blocked(blocker), "{}", report.sentence);
     report.sentence
 }
 
 /// Returns the next plan, and asserts that the guards accept it.
 pub(super) fn proven(world: &World) -> Plan<Proposed> {
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Proposing, "{}", planned.report.sentence);
     let plan = planned.plan.unwrap();
-    assert_eq!(guard(plan.clone(), &world.desired, &world.observed).map(drop), Ok(()));
+    assert_eq!(world.prove(plan.clone()).map(drop), Ok(()));
     plan
 }
 
 /// Plans, checks and applies the next change. Returns the report and the plan as text.
 pub(super) fn round(world: &mut World) -> String {
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     let report = &planned.report;
     let mut out =
         format!("{:?}: {}\nlater: {:?}\n", report.state, report.sentence, report.waiting_for);
     let Some(proposed) = planned.plan else { return out };
-    let proven = guard(proposed, &world.desired, &world.observed).unwrap();
+    let proven = world.prove(proposed).unwrap();
     out.push_str(&shown(&proven));
     world.apply(&proven);
     out
 }
 
 pub(super) fn settles(world: &World) {
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Settled, "{}", planned.report.sentence);
     assert!(planned.plan.is_none());
 }
@@ -107,15 +106,15 @@ fn the_rotation_timeout_covers_its_probe() {
     world.desired.key_generation = 1;
     world.desired.rollout.confirm_timeout_secs = 5;
     world.rewrite(|text| text.replace("  version: 2\n", "  version: 2\n  token: 20000\n"));
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     let times: Vec<u32> = plan.stages.iter().map(|stage| stage.confirm_timeout_secs).collect();
     assert_eq!(times, [5, 10 + 11, 5]);
 }
 
 /// The value of `miss_count_const` after each stage of the next plan.
 fn miss_counts(world: &World) -> Vec<Option<u32>> {
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
-    let plan = guard(plan, &world.desired, &world.observed).unwrap();
+    let plan = world.propose().plan.unwrap();
+    let plan = world.prove(plan).unwrap();
     let value = |line: &str| line.strip_prefix("  miss_count_const: ")?.parse().ok();
     plan.stages.iter().map(|stage| stage.config.text.lines().find_map(value)).collect()
 }
@@ -283,11 +282,11 @@ fn the_limits_of_a_moving_link_apply_to_the_temporary_link() {
     let limits = Limits { round_trip_millis: 20, loss_percent: 2 };
     moved(&mut world.desired.links[1]);
     world.desired.links[1].limits = Some(limits);
-    let planned = plan(&world.desired, &world.observed).plan.unwrap();
+    let planned = world.propose().plan.unwrap();
     let temporary = planned.stages[0].limits.clone();
     assert_eq!(temporary, [(link(1), limits), (link(2), limits)].into());
     world.desired.links[1].limits = None;
-    let planned = plan(&world.desired, &world.observed).plan.unwrap();
+    let planned = world.propose().plan.unwrap();
     assert!(planned.stages.iter().all(|stage| stage.limits.is_empty()));
 }
 
@@ -465,7 +464,7 @@ fn comments_and_unknown_keys_are_kept() {
     let conf = world.rewrite(|text| text.replace("totem {\n", "# by hand\ntotem {\n  join: 60\n"));
     settles(&world);
     world.desired.links.push(wanted_link(1, None));
-    let stage = plan(&world.desired, &world.observed).plan.unwrap().stages.remove(0);
+    let stage = world.propose().plan.unwrap().stages.remove(0);
     assert!(stage.config.text.contains("# by hand\ntotem {\n  join: 60\n"));
     let back = stage.back.unwrap();
     assert_eq!(back.text, conf.text.replace("config_version: 7", "config_version: 9"));
@@ -477,7 +476,7 @@ fn versions_start_above_all_used_and_reserved_ones() {
     let mut world = World::running(2, &[0]);
     world.observed.reserved_version = crate::ids::ConfigVersion(40);
     world.desired.links.push(wanted_link(1, None));
-    let stage = plan(&world.desired, &world.observed).plan.unwrap().stages.remove(0);
+    let stage = world.propose().plan.unwrap().stages.remove(0);
     assert_eq!((stage.config.version.0, stage.back.unwrap().version.0), (41, 42));
 }
 
@@ -487,7 +486,7 @@ fn a_paused_rollout_reports_the_next_change() {
     world.desired.rollout.paused = true;
     settles(&world);
     world.desired.links.push(wanted_link(1, None));
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Waiting);
     assert!(planned.plan.is_none() && planned.report.sentence.contains("Add link 1"));
 }
@@ -498,7 +497,7 @@ fn a_paused_member_only_blocks_when_a_change_is_pending() {
     world.host(2).paused = true;
     settles(&world);
     world.desired.links.push(wanted_link(1, None));
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::HostPaused));
 }
 
@@ -597,7 +596,7 @@ fn a_second_logging_section_only_blocks_logging_changes() {
     world.rewrite(|text| format!("{text}logging {{\n  debug: off\n}}\n"));
     settles(&world);
     world.desired.logging.debug = Some(Debugging::On);
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::ConfigNotUnderstood));
     assert!(planned.report.sentence.contains("duplicate section `logging`"));
 }
@@ -629,7 +628,7 @@ fn a_full_restart_comes_last_and_waits_for_broken_links() {
     let first = round(&mut world);
     assert!(first.contains("later: [\"Restart corosync on all nodes at once"), "{first}");
     world.host(1).link_faults.insert((link(0), id(2)));
-    let blocked = plan(&world.desired, &world.observed);
+    let blocked = world.propose();
     assert_eq!(blocked.report.state, State::Blocked(Blocker::LinkNotConnected));
     world.host(1).link_faults.clear();
     assert!(round(&mut world).contains("Outage"));
@@ -640,9 +639,9 @@ fn a_full_restart_comes_last_and_waits_for_broken_links() {
 fn the_full_restart_timeout_grows_with_the_cluster() {
     let mut world = World::running(32, &[0]);
     world.desired.totem.ip_version = Some(IpVersion::Ipv4);
-    let planned = plan(&world.desired, &world.observed).plan.unwrap();
+    let planned = world.propose().plan.unwrap();
     assert_eq!(planned.stages[0].confirm_timeout_secs, 94);
     world.desired.rollout.confirm_timeout_secs = 120;
-    let planned = plan(&world.desired, &world.observed).plan.unwrap();
+    let planned = world.propose().plan.unwrap();
     assert_eq!(planned.stages[0].confirm_timeout_secs, 120);
 }

@@ -4,8 +4,7 @@ use super::formation::new_hosts;
 use super::world::{World, host};
 use crate::change::feature::Feature;
 use crate::change::{Plan, Proposed};
-use crate::guard::guard;
-use crate::plan::{Blocker, State, forecast, plan};
+use crate::plan::{Blocker, State, forecast};
 use crate::pve::guest_import::ImportState;
 use crate::pve::guest_import::storage::storages;
 use crate::pve::references::{Reference, ReferenceKind};
@@ -45,14 +44,14 @@ pub(crate) fn importing() -> World {
 }
 
 fn planned(world: &World) -> Plan<Proposed> {
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     let next = planned.plan.unwrap_or_else(|| panic!("{:?}", planned.report));
-    guard(next.clone(), &world.desired, &world.observed).unwrap();
+    world.prove(next.clone()).unwrap();
     next
 }
 
 fn blocked(world: &World, blocker: Blocker) -> String {
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Blocked(blocker), "{}", report.sentence);
     report.sentence
 }

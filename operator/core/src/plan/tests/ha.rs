@@ -2,10 +2,9 @@
 
 use super::world::{World, host, wanted_link};
 use crate::change::{Action, Plan, Proposed, Risk, Stage};
-use crate::guard::guard;
 use crate::kinds::common::plan::baseline::{StartingState, establish};
 use crate::kinds::ha;
-use crate::plan::{Blocker, plan};
+use crate::plan::Blocker;
 use crate::pve::ha::HaState;
 use crate::reason::Obstacle;
 use crate::situation::desired::HighAvailability;
@@ -23,7 +22,7 @@ fn active(rollout: HighAvailability) -> World {
 
 /// Gives the plan's stages these risks, and adds the HA stages.
 fn with_ha_stages(world: &World, risks: [Risk; 2]) -> Result<Plan<Proposed>, Obstacle> {
-    let mut plain = plan(&world.desired, &world.observed).plan.unwrap();
+    let mut plain = world.propose().plan.unwrap();
     assert_eq!(plain.stages.len(), 2);
     for (stage, risk) in plain.stages.iter_mut().zip(risks) {
         stage.risk = risk;
@@ -59,7 +58,7 @@ fn a_plan_with_ha_stages_passes_the_guards_and_reaches_the_same_state() {
     for risks in [[Risk::Live, Risk::NodeRestart], [Risk::Outage, Risk::Live]] {
         let mut world = active(HighAvailability::Disarm);
         let plan = with_ha_stages(&world, risks).unwrap();
-        let proven = guard(plan, &world.desired, &world.observed).unwrap();
+        let proven = world.prove(plan).unwrap();
         assert_eq!(proven.stages.iter().filter(|stage| stage.actions.len() == 3).count(), 2);
         world.apply(&proven);
         assert_eq!(world.text().links().len(), 2);
@@ -75,13 +74,13 @@ fn the_authkey_is_staged_before_disarming_and_switched_after_it() {
     for number in 1..=3 {
         (world.host(number).ha, world.host(number).can_disarm) = (HaState::Active, true);
     }
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     assert_eq!(shape(&plan), "live disarm risky arm live");
-    assert!(guard(plan, &world.desired, &world.observed).is_ok());
+    assert!(world.prove(plan).is_ok());
 }
 
 fn plan_is_none(world: &World) -> bool {
-    plan(&world.desired, &world.observed).plan.is_none()
+    world.propose().plan.is_none()
 }
 
 #[test]

@@ -3,8 +3,8 @@
 use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host};
 use crate::change::{Action, Plan, Proposed, Stage};
-use crate::guard::{Refusal, guard};
-use crate::plan::{Blocker, plan};
+use crate::guard::Refusal;
+use crate::plan::Blocker;
 use crate::pve::ha::{DisarmObstacle, HaState};
 use crate::situation::desired::HighAvailability;
 
@@ -94,7 +94,7 @@ fn disarming_that_cannot_finish_is_refused_by_the_planner_and_by_the_guards() {
         world.host(2).fitness.disarm_obstacle = Some(obstacle);
         let message = blocks(&world, Blocker::HaCannotDisarm);
         assert!(message.contains(cause), "{message}");
-        let refusal = guard(approved_earlier, &world.desired, &world.observed).unwrap_err();
+        let refusal = world.prove(approved_earlier).unwrap_err();
         assert_eq!(refusal, Refusal::HaCannotDisarm { host: host(2), obstacle });
         assert!(refusal.may_pass());
     }
@@ -114,7 +114,7 @@ fn resumes_after_every_stage(start: &World) {
         for _ in 0..4 {
             carried_out += &round(&mut world);
         }
-        let report = plan(&world.desired, &world.observed).report;
+        let report = world.propose().report;
         assert_eq!(world.text().nodes.len(), remaining, "after stage {done}: {}", report.sentence);
         assert!(world.observed.hosts.values().next_back().unwrap().is_empty(), "stage {done}");
         assert!(carried_out.contains("Sweep("), "its keys stay valid after stage {done}");

@@ -3,15 +3,15 @@
 use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::{Plan, Proposed, Risk, Tombstone};
-use crate::guard::{Refusal, guard};
-use crate::plan::{Blocker, State, plan};
+use crate::guard::Refusal;
+use crate::plan::{Blocker, State};
 use crate::pve::inventory::InventoryState;
 use crate::pve::node_settings::{NodeSetting, SettingKind};
 use crate::rollout::approval::{Interruption, Need, need_of_stages};
 use crate::situation::desired::MaxRisk;
 
 fn proposed(world: &World) -> Plan<Proposed> {
-    plan(&world.desired, &world.observed).plan.unwrap()
+    world.propose().plan.unwrap()
 }
 
 fn shrinking() -> World {
@@ -42,10 +42,10 @@ pub(super) fn removed_manually() -> World {
 
 /// The planner is blocked, and the guards refuse a plan that was made while the guests were known.
 fn assert_blocked(world: &World, earlier: Plan<Proposed>, number: u32) {
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Blocked(Blocker::GuestsUnknown), "{}", report.sentence);
     assert!(report.sentence.contains(&format!("n{number}")), "{}", report.sentence);
-    let verdict = guard(earlier, &world.desired, &world.observed);
+    let verdict = world.prove(earlier);
     let is_host =
         matches!(&verdict, Err(Refusal::ViewNotSound { host: h, .. }) if *h == host(number));
     assert!(is_host, "{verdict:?}");
@@ -68,7 +68,7 @@ fn cleaning_a_manually_removed_node_needs_approval_under_every_rollout() {
         let need = need_of_stages(&cleanup.stages, &world.desired.rollout);
         assert_eq!(need, Some(Need::RemovedManually));
         cleanup.stages[2].risk = Risk::Live;
-        let verdict = guard(cleanup, &world.desired, &world.observed);
+        let verdict = world.prove(cleanup);
         assert_eq!(verdict, Err(Refusal::RiskHidden { stage: 3 }));
         round(&mut world);
         settles(&world);
@@ -127,10 +127,10 @@ fn sdn_settings_mappings_and_cron_jobs_block_a_removal_before_its_first_stage() 
         let earlier = proposed(&world);
         let setting = NodeSetting { kind, name: "7".to_owned() };
         world.host(4).node_settings.insert(setting.clone());
-        let report = plan(&world.desired, &world.observed).report;
+        let report = world.propose().report;
         assert_eq!(report.state, State::Blocked(Blocker::StillReferenced), "{kind:?}");
         assert!(report.sentence.contains(&setting.to_string()), "{}", report.sentence);
-        let verdict = guard(earlier, &world.desired, &world.observed);
+        let verdict = world.prove(earlier);
         assert_eq!(verdict, Err(Refusal::LeavesReferenced { stage: 1, host: host(4) }));
     }
 }
@@ -141,8 +141,8 @@ fn a_node_that_separates_keeps_the_mappings_of_its_guests_but_cannot_stay_an_exi
     world.host(4).lives_alone = true;
     let setting = |kind| NodeSetting { kind, name: "one".to_owned() };
     world.host(4).node_settings.insert(setting(SettingKind::PciMapping));
-    guard(proposed(&world), &world.desired, &world.observed).unwrap();
+    world.prove(proposed(&world)).unwrap();
     world.host(4).node_settings.insert(setting(SettingKind::SdnExitNode));
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Blocked(Blocker::StillReferenced));
 }

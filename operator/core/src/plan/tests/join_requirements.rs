@@ -3,9 +3,8 @@
 
 use super::goldens::{blocks, proven};
 use super::world::{World, link, moved, wanted_link};
-use crate::guard::guard;
 use crate::plan::adopt::adopt;
-use crate::plan::{Blocker, State, plan};
+use crate::plan::{Blocker, State};
 use crate::pve::datacenter::{DatacenterView, Traffic, TransferType, TransferWish};
 use crate::situation::join_requirements::root_login_refusal;
 
@@ -22,11 +21,11 @@ fn resolves(world: &mut World, number: u32, addresses: &[&str]) {
 }
 
 fn remarks(world: &World) -> String {
-    plan(&world.desired, &world.observed).report.waiting_for.join("\n")
+    world.propose().report.waiting_for.join("\n")
 }
 
 fn state(world: &World) -> State {
-    plan(&world.desired, &world.observed).report.state
+    world.propose().report.state
 }
 
 #[test]
@@ -67,7 +66,7 @@ fn the_guards_refuse_a_joiner_that_changed_after_the_join_was_planned() {
         let mut world = joining();
         let join = proven(&world);
         spoil(&mut world);
-        let refusal = guard(join, &world.desired, &world.observed).unwrap_err();
+        let refusal = world.prove(join).unwrap_err();
         assert_eq!(refusal.reason(), "ViewNotSound", "{refusal}");
     }
 }

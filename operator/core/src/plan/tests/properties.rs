@@ -9,8 +9,8 @@ use crate::change::Course;
 use crate::conf::{
     Cipher, Compression, Crypto, Hash, LinkOptions, TotemOptions, token_growth_millis,
 };
-use crate::guard::{Refusal, guard};
-use crate::plan::{Blocker, State, plan};
+use crate::guard::Refusal;
+use crate::plan::{Blocker, State};
 use crate::situation::observed::Claim;
 
 /// Random settings of a link: a priority, a port, and whether it moves to another network.
@@ -142,11 +142,11 @@ proptest! {
     #[test]
     fn every_plan_passes_the_guards_and_converges_without_losing_quorum(mut world in worlds()) {
         for _ in 0..60 {
-            let planned = plan(&world.desired, &world.observed);
+            let planned = world.propose();
             match planned.report.state {
                 State::Proposing => {
                     let plan = planned.plan.unwrap();
-                    let proven = guard(plan, &world.desired, &world.observed);
+                    let proven = world.prove(plan);
                     let proven = proven.map_err(|refusal| TestCaseError::fail(refusal.to_string()));
                     world.apply(&proven?);
                 }
@@ -156,7 +156,7 @@ proptest! {
                 State::Waiting | State::Reported => return Err(TestCaseError::fail("not paused")),
             }
         }
-        let report = plan(&world.desired, &world.observed).report;
+        let report = world.propose().report;
         prop_assert!(false, "did not converge: {}", report.sentence);
     }
 
@@ -166,14 +166,14 @@ proptest! {
         stops in prop::collection::vec(0..5usize, 1..6),
     ) {
         for stop in stops.into_iter().chain([usize::MAX; 60]) {
-            let planned = plan(&world.desired, &world.observed);
+            let planned = world.propose();
             match (planned.report.state, planned.plan) {
                 (State::Proposing, Some(mut plan)) => {
                     // An interrupted join is not covered here, because the hosts roll it back.
                     if plan.stages.iter().all(|stage| stage.course == Course::Write) {
                         plan.stages.truncate(stop.max(1));
                     }
-                    let proven = guard(plan, &world.desired, &world.observed);
+                    let proven = world.prove(plan);
                     let cut = stop < usize::MAX;
                     match proven {
                         Ok(proven) => world.apply(&proven),
@@ -186,7 +186,7 @@ proptest! {
                 (_, _) => return Err(TestCaseError::fail(planned.report.sentence)),
             }
         }
-        let report = plan(&world.desired, &world.observed).report;
+        let report = world.propose().report;
         prop_assert!(false, "did not converge: {}", report.sentence);
     }
 
@@ -198,12 +198,12 @@ proptest! {
         for fault in faults {
             spoil(&mut world, fault);
         }
-        let planned = plan(&world.desired, &world.observed);
-        prop_assert_eq!(&planned, &plan(&world.desired, &world.observed));
+        let planned = world.propose();
+        prop_assert_eq!(&planned, &world.propose());
         prop_assert_eq!(planned.plan.is_some(), planned.report.state == State::Proposing);
         prop_assert!(!planned.report.sentence.is_empty());
         if let Some(plan) = planned.plan {
-            let proven = guard(plan, &world.desired, &world.observed);
+            let proven = world.prove(plan);
             prop_assert!(proven.is_ok(), "{}", proven.unwrap_err());
         }
     }

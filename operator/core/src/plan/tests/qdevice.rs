@@ -8,7 +8,7 @@ use crate::change::feature::Feature;
 use crate::change::{Action, Course, Plan, Proposed, Stage};
 use crate::conf::{Config, LinkMode};
 use crate::ids::Digest;
-use crate::plan::{Blocker, is_managed, plan, propose, wishes};
+use crate::plan::{Blocker, is_managed, propose, wishes};
 use crate::reason::Cause;
 use crate::situation::qdevice::{
     AlgorithmWish, Authority, CertificateView, DesiredDevice, DeviceView, DeviceWish, SecretView,
@@ -331,7 +331,7 @@ fn an_unread_secret_or_a_missing_public_key_blocks() {
     world.observed.secret = None;
     assert!(blocks(&world, Blocker::SecretUnusable).contains("has not been read yet"));
     let lms = World::running(3, &[0]).witnessed(AlgorithmWish::Lms).lent();
-    let remarks = plan(&lms.desired, &lms.observed).report.waiting_for;
+    let remarks = lms.propose().report.waiting_for;
     assert!(remarks.iter().any(|remark| remark.contains("with lms the QNetd at 10.9.0.77 has 2")));
 }
 
@@ -377,10 +377,10 @@ fn a_disabled_daemon_is_started_again() {
 fn an_odd_node_count_disables_the_qdevice_and_keeps_its_certificates() {
     let mut world = World::running(3, &[0]).witnessed(AlgorithmWish::Auto);
     settles(&world);
-    let remarks = plan(&world.desired, &world.observed).report.waiting_for;
+    let remarks = world.propose().report.waiting_for;
     assert!(remarks.iter().any(|remark| remark.starts_with("with an odd number of nodes (3),")));
     world.wanted().algorithm = AlgorithmWish::Lms;
-    let remarks = plan(&world.desired, &world.observed).report.waiting_for;
+    let remarks = world.propose().report.waiting_for;
     assert!(remarks.iter().any(|remark| remark.contains("with lms w1 has 2 votes of 5")));
     round(&mut world);
     world.wanted().algorithm = AlgorithmWish::Auto;

@@ -5,7 +5,7 @@ use super::qdevice::widowed;
 use super::world::World;
 use crate::change::{Plan, Proposed, Risk};
 use crate::conf::WAIT_FOR_ALL;
-use crate::plan::{Blocker, plan};
+use crate::plan::Blocker;
 use crate::situation::qdevice::AlgorithmWish;
 
 const OPTIONS: [&str; 6] = [
@@ -106,7 +106,7 @@ fn the_options_stay_if_no_voter_arrives_and_a_refusal_names_all_of_them() {
 fn names_the_daemons_that_still_wait_for_all() {
     let mut world = growing().with_options("wait_for_all: 1");
     world.host(2).started_with.insert(WAIT_FOR_ALL.to_owned(), "1".to_owned());
-    let notes = |world: &World| plan(&world.desired, &world.observed).report.waiting_for.join("\n");
+    let notes = |world: &World| world.propose().report.waiting_for.join("\n");
     assert!(!notes(&world).contains("wait_for_all"), "the file still has it");
     assert!(summaries(&proven(&world))[1].ends_with("until its next restart)"));
     round(&mut world);
@@ -119,5 +119,5 @@ fn no_write_loses_quorum_briefly_while_a_daemon_would_then_wait_for_dead_nodes()
     let plan = proven(&world);
     world.host(1).started_with.insert(WAIT_FOR_ALL.to_owned(), "1".to_owned());
     assert!(blocks(&world, Blocker::NotQuorate).contains("`wait_for_all`"));
-    assert!(crate::guard::guard(plan, &world.desired, &world.observed).is_err());
+    assert!(world.prove(plan).is_err());
 }

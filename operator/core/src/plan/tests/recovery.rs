@@ -4,13 +4,13 @@ use super::goldens::{proven, round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, Course, Risk};
 use crate::conf::TRANSPORT;
-use crate::plan::{Blocker, Planned, State, plan};
+use crate::plan::{Blocker, Planned, State};
 use crate::pve::ha::HaState;
 use crate::situation::observed::Absence;
 use crate::situation::qdevice::AlgorithmWish;
 
 fn planned(world: &World) -> Planned {
-    plan(&world.desired, &world.observed)
+    world.propose()
 }
 
 fn blocker(world: &World) -> (Blocker, String) {

@@ -11,7 +11,7 @@ use crate::conf::host_drift::HostDrift;
 use crate::guard::prove;
 use crate::health::{Code, HostHealth, Problem, Subject};
 use crate::ids::{ConfigVersion, Fingerprint, HostName};
-use crate::plan::{State, plan, projection, propose};
+use crate::plan::{State, projection, propose};
 use crate::reason::refusal::Refusal;
 use crate::rollout::approval::{Need, need_of_stages};
 use crate::situation::Situation;
@@ -46,7 +46,7 @@ pub(crate) fn with_other_key() -> World {
 }
 
 fn is_blocked(world: &World) -> bool {
-    matches!(plan(&world.desired, &world.observed).report.state, State::Blocked(_))
+    matches!(world.propose().report.state, State::Blocked(_))
 }
 
 pub(super) fn tombstone() -> Tombstone {

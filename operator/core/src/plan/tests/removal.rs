@@ -5,10 +5,10 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, ConfText, Plan, Risk, Tombstone};
 use crate::conf::{Document, edit};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::health::HostHealth;
 use crate::ids::Digest;
-use crate::plan::{Blocker, State, plan, propose};
+use crate::plan::{Blocker, State, propose};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
@@ -54,8 +54,8 @@ fn removes_members_one_by_one_highest_id_first() {
     world.desired.nodes.retain(|node| ["n2", "n4"].contains(&node.name.as_str()));
     let mut gone = Vec::new();
     for _ in 0..3 {
-        let planned = plan(&world.desired, &world.observed);
-        let plan = guard(planned.plan.unwrap(), &world.desired, &world.observed).unwrap();
+        let planned = world.propose();
+        let plan = world.prove(planned.plan.unwrap()).unwrap();
         gone.push(plan.summary.split(' ').nth(1).unwrap().to_owned());
         world.apply(&plan);
     }
@@ -80,7 +80,7 @@ fn lowers_the_votes_of_a_leaving_member_one_by_one() {
 #[test]
 fn a_removal_has_the_risk_of_a_node_restart() {
     let world = shrinking(3, 2);
-    assert_eq!(plan(&world.desired, &world.observed).plan.unwrap().risk(), Risk::NodeRestart);
+    assert_eq!(world.propose().plan.unwrap().risk(), Risk::NodeRestart);
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn two_stopped_members_block_a_removal() {
     for number in 1..4 {
         world.host(number).members = (1..4).map(id).collect();
     }
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
     assert!(planned.report.sentence.contains("n4, n5"), "{}", planned.report.sentence);
 }
@@ -111,7 +111,7 @@ fn two_stopped_members_block_a_removal() {
 #[test]
 fn an_interrupted_join_finishes_before_a_removal() {
     let mut world = shrinking(4, 3).unstarted(3);
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.waiting_for, ["Remove n4 from the cluster"]);
     let output = round(&mut world);
     assert!(output.contains("Start corosync and pmxcfs on n3"), "{output}");
@@ -122,7 +122,7 @@ fn an_interrupted_join_finishes_before_a_removal() {
 
 /// Applies the first `stages` stages of the next plan.
 fn up_to(world: &mut World, stages: usize) {
-    let whole = plan(&world.desired, &world.observed).plan.unwrap();
+    let whole = world.propose().plan.unwrap();
     let stages = whole.stages[..stages].to_vec();
     world.apply(&Plan::proposed(whole.parent, whole.generation, whole.summary, stages));
 }
@@ -151,7 +151,7 @@ fn finishes_a_removal_after_all_other_changes() {
     let mut with_guests = world.clone();
     with_guests.host(4).inventory_state = InventoryState::Read;
     with_guests.host(4).guests = [100].into();
-    let planned = plan(&with_guests.desired, &with_guests.observed);
+    let planned = with_guests.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
     let mut disconnected = world.clone();
     disconnected.host(4).connected = false;
@@ -197,16 +197,16 @@ fn a_node_that_is_added_again_finishes_its_removal_before_it_joins() {
         let mut modified = world.clone();
         modified.host(4).inventory_state = InventoryState::Read;
         spoil(&mut modified);
-        let planned = plan(&modified.desired, &modified.observed);
+        let planned = modified.propose();
         assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotEmpty));
-        let mut before = plan(&world.desired, &world.observed).plan.unwrap();
+        let mut before = world.propose().plan.unwrap();
         // Without the record of the removal (tombstone), another safety check would refuse the
         // cleanup stage first.
         before.stages.truncate(1);
-        let verdict = guard(before, &modified.desired, &modified.observed);
+        let verdict = modified.prove(before);
         assert!(matches!(verdict, Err(Refusal::ActionMisplaced { stage: 1, .. })), "{verdict:?}");
     }
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.waiting_for, ["Join n4 to the cluster"]);
     let output = round(&mut world);
     assert!(output.contains("Archive the cluster files on n4"), "{output}");
@@ -223,7 +223,7 @@ fn a_removed_node_that_received_the_new_nodelist_can_rejoin() {
     let file = world.host(1).disk_file.clone();
     world.host(4).pmxcfs_file.clone_from(&file);
     world.host(4).disk_file = file;
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.waiting_for, ["Join n4 to the cluster"], "{:?}", planned.report);
     assert!(round(&mut world).contains("Archive the cluster files on n4"));
 }
@@ -243,7 +243,7 @@ fn an_outdated_file_does_not_repeat_a_finished_removal() {
 #[test]
 fn a_node_that_never_started_is_only_removed_from_the_nodelist() {
     let mut world = shrinking(4, 3).unstarted(4);
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     let summaries: Vec<_> = plan.stages.iter().map(|stage| stage.summary.as_str()).collect();
     let expected =
         ["Remove n4 (node 4) from the nodelist", "Archive the files of n4 in /etc/pve on n1"];
@@ -260,7 +260,7 @@ fn a_stopped_node_is_not_removed_while_another_never_started() {
     for number in 1..4 {
         world.host(number).members.remove(&id(5));
     }
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
     let message = planned.report.sentence;
     assert!(message.contains("n4") && message.contains("n5"), "{message}");
@@ -270,11 +270,11 @@ fn a_stopped_node_is_not_removed_while_another_never_started() {
 fn an_offline_member_blocks_a_removal() {
     let mut world = shrinking(4, 3);
     world.host(2).connected = false;
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotConnected));
     let mut world = shrinking(4, 3);
     world.host(2).running_version = None;
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
 }
 
@@ -282,7 +282,7 @@ fn an_offline_member_blocks_a_removal() {
 fn a_disconnected_member_is_not_removed() {
     let mut world = shrinking(4, 3);
     world.host(4).connected = false;
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotConnected));
     assert!(planned.report.sentence.contains("n4 is to leave"), "{}", planned.report.sentence);
 }
@@ -291,14 +291,14 @@ fn a_disconnected_member_is_not_removed() {
 fn guests_block_a_removal_and_are_listed() {
     let mut world = shrinking(4, 3);
     world.host(4).guests = (100..125).collect();
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
     let message = planned.report.sentence;
     assert!(message.contains("n4") && message.contains("100, 101"), "{message}");
     assert!(message.contains("119, 5 more"), "{message}");
     let mut world = shrinking(4, 3);
     world.host(1).guests = [100].into();
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
 }
 
 #[test]
@@ -308,16 +308,16 @@ fn references_block_a_removal_and_are_listed() {
         let reference = |name: &str| Reference { kind, name: name.to_owned(), names_others: true };
         world.host(4).references = [reference("one"), reference("two")].into();
         world.host(4).guests = [100].into();
-        let planned = plan(&world.desired, &world.observed);
+        let planned = world.propose();
         assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
         let (message, output) = (planned.report.sentence, format!("{} one, two", kind.plural()));
         assert!(message.contains("guests 100; ") && message.contains(&output), "{message}");
         world.host(4).guests.clear();
-        let planned = plan(&world.desired, &world.observed);
+        let planned = world.propose();
         assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
         world.host(4).references.clear();
         world.host(1).references = [reference("one")].into();
-        assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+        assert_eq!(world.propose().report.state, State::Proposing);
     }
 }
 
@@ -339,7 +339,7 @@ fn the_outdated_file_of_a_dead_node_does_not_count_as_the_nodelist() {
 fn an_active_watchdog_blocks_a_removal() {
     let mut world = shrinking(4, 3);
     world.host(2).ha = HaState::Active;
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::HaNotIdle));
 }
 
@@ -355,14 +355,14 @@ fn the_id_of_a_removed_node_is_never_reused() {
     round(&mut world);
     world.desired.nodes.push(World::new(3).desired.nodes[2].clone());
     world.node(3).node_id = Some(id(3));
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::NodeIdTaken));
 }
 
 #[test]
 fn remaining_members_keep_a_tombstone_and_the_removed_host_keeps_nothing() {
     let mut world = shrinking(3, 2);
-    let proposed = plan(&world.desired, &world.observed).plan.unwrap();
+    let proposed = world.propose().plan.unwrap();
     let [.., cleanup, leave] = proposed.stages.as_slice() else { panic!("{proposed:?}") };
     assert_eq!(leave.actions[&host(3)], [Action::LeaveCluster {}]);
     let [Action::Sweep(gone)] = cleanup.actions[&host(1)].as_slice() else { panic!("{cleanup:?}") };
@@ -431,7 +431,7 @@ pub(super) fn referred_to() -> World {
 #[test]
 fn shared_references_are_removed_before_the_node_stops() {
     let mut world = referred_to();
-    let plan = plan(&world.desired, &world.observed).plan.unwrap();
+    let plan = world.propose().plan.unwrap();
     let summaries: Vec<_> = plan.stages.iter().map(|stage| stage.summary.as_str()).collect();
     let cleans = "Remove references to n4 on n1 (ha/rules.cfg: near; storage.cfg: fast, slow)";
     assert_eq!(summaries[..2], [cleans, "Stop corosync and pmxcfs on n4"]);
@@ -457,7 +457,7 @@ fn guests_and_exclusive_references_are_never_removed() {
     for kind in kinds {
         let mut world = referred_to();
         world.host(4).references.insert(reference(kind, "only", false));
-        let planned = plan(&world.desired, &world.observed);
+        let planned = world.propose();
         assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
         let message = planned.report.sentence;
         assert!(message.contains(&format!("{} only;", kind.plural())), "{message}");
@@ -465,7 +465,7 @@ fn guests_and_exclusive_references_are_never_removed() {
     }
     let mut world = referred_to();
     world.host(4).guests = [100].into();
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
 }
 
@@ -493,7 +493,7 @@ fn an_invalid_or_foreign_file_on_a_removed_host_blocks_nothing() {
     let elsewhere: fn(&str) -> String = |text| text.replace("prod", "test");
     for (text, why) in [(half as fn(&str) -> String, "is invalid"), (elsewhere, "`test`")] {
         let mut world = torn(text);
-        let planned = plan(&world.desired, &world.observed);
+        let planned = world.propose();
         assert_eq!(planned.report.state, State::Settled, "{}", planned.report.sentence);
         let [remark] = planned.report.waiting_for.as_slice() else { panic!("{planned:?}") };
         assert!(remark.contains("n4") && remark.contains(why), "{remark}");
@@ -510,7 +510,7 @@ fn an_invalid_file_on_a_member_or_joiner_blocks() {
     let mut member = shrinking(4, 3);
     spoil(&mut member, 4, half);
     for world in [expected, member] {
-        let planned = plan(&world.desired, &world.observed);
+        let planned = world.propose();
         assert_eq!(planned.report.state, State::Blocked(Blocker::ConfigNotUnderstood));
         assert!(planned.report.sentence.contains("n4"), "{}", planned.report.sentence);
     }
@@ -534,7 +534,7 @@ fn an_invalid_file_as_the_only_trace_blocks_creation_and_dissolution() {
     }
     for dissolves in [false, true] {
         world.desired.dissolves = dissolves;
-        let planned = plan(&world.desired, &world.observed);
+        let planned = world.propose();
         assert_eq!(planned.report.state, State::Blocked(Blocker::ConfigNotUnderstood));
     }
 }

@@ -8,9 +8,9 @@ use super::world::{World, host, id, link, read, wanted_link};
 use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Course, Probe, Risk, Stage};
 use crate::conf::edit::same_apart_from_version;
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, Fingerprint};
-use crate::plan::{Blocker, State, plan, projection};
+use crate::plan::{Blocker, State, projection};
 use crate::rollout::approval::{Interruption, Need, need_of_stages};
 use crate::situation::observed::FileView;
 
@@ -42,11 +42,11 @@ pub(super) fn lossy() -> World {
 }
 
 fn state(world: &World) -> State {
-    plan(&world.desired, &world.observed).report.state
+    world.propose().report.state
 }
 
 fn is_rescued(world: &World) -> bool {
-    plan(&world.desired, &world.observed).plan.is_some_and(|plan| plan.stages[0].rescues())
+    world.propose().plan.is_some_and(|plan| plan.stages[0].rescues())
 }
 
 fn priorities(world: &World) -> [Option<u8>; 2] {
@@ -223,7 +223,7 @@ fn the_guards_allow_only_a_verified_link_on_all_members_of_a_failing_ring() {
     let moved = refusal(&world, &plan, |_, stages| rewrite(stages, 8, "10.0.0.3", "10.0.0.4"));
     assert_eq!(moved, Refusal::RescueChangesMore { stage: 2 });
     let healthy = adding();
-    let refused = guard(plan, &healthy.desired, &healthy.observed).unwrap_err();
+    let refused = healthy.prove(plan).unwrap_err();
     assert_eq!(refused, Refusal::RescueNotNeeded);
 }
 

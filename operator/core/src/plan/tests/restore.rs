@@ -5,10 +5,10 @@ use super::world::{World, host, link};
 use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Plan, Proposed, Stage};
 use crate::conf::Document;
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, Digest, Fingerprint};
 use crate::plan::drift::{HostDrift, WHOLE_FILE};
-use crate::plan::{Blocker, State, plan, projection};
+use crate::plan::{Blocker, State, projection};
 use crate::rollout::approval::{Need, need_of_stages};
 use crate::situation::desired::Drift;
 use crate::situation::observed::FileView;
@@ -67,7 +67,7 @@ fn running_text(world: &mut World) -> String {
 }
 
 fn state(world: &World) -> State {
-    plan(&world.desired, &world.observed).report.state
+    world.propose().report.state
 }
 
 #[test]
@@ -151,7 +151,7 @@ fn a_file_that_one_member_has_loaded_is_not_replaced() {
 fn waits_for_a_missing_member_unless_it_is_declared_away() {
     let mut world = edited(ADDRESS);
     world.host(3).connected = false;
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Blocked(Blocker::HostNotConnected));
     assert!(report.sentence.contains("corosync refused"), "{}", report.sentence);
     assert!(!proven(&edited(ADDRESS).away(3)).concerns(&host(3)));
@@ -190,7 +190,7 @@ pub(super) fn refusal(
 ) -> Refusal {
     let (mut world, mut plan) = (world.clone(), plan.clone());
     alter(&mut world, &mut plan.stages);
-    guard(plan, &world.desired, &world.observed).unwrap_err()
+    world.prove(plan).unwrap_err()
 }
 
 fn rewrite(stages: &mut [Stage], version: u64, from: &str, to: &str) {

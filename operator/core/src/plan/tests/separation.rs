@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, Plan, Risk, Stage};
-use crate::guard::{Refusal, guard};
-use crate::plan::{Blocker, State, plan};
+use crate::guard::Refusal;
+use crate::plan::{Blocker, State};
 use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
 use crate::rollout::approval::need;
@@ -50,15 +50,15 @@ fn separates_a_member_with_guests_and_lists_shared_storages() {
 fn a_shared_storage_blocks_until_the_administrator_accepts_it() {
     let mut world = separating();
     world.host(4).may_share = names(&["san", "gone since"]);
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
     let message = planned.report.sentence;
     assert!(message.contains("n4") && message.contains(": backup; "), "{message}");
     world.host(4).lives_alone = false;
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
     world.host(4).guests.clear();
-    assert_eq!(plan(&world.desired, &world.observed).report.state, State::Proposing);
+    assert_eq!(world.propose().report.state, State::Proposing);
 }
 
 /// The remaining nodes would start an HA guest of the separated host a second time.
@@ -68,7 +68,7 @@ fn all_references_but_an_exclusive_storage_block_a_separation() {
         for others in [false, true] {
             let mut world = separating();
             world.host(4).references = [reference(kind, others)].into();
-            let state = plan(&world.desired, &world.observed).report.state;
+            let state = world.propose().report.state;
             let goes_along = kind == ReferenceKind::Storage && !others;
             let expected = if goes_along {
                 State::Proposing
@@ -82,7 +82,7 @@ fn all_references_but_an_exclusive_storage_block_a_separation() {
 
 /// Applies the first `stages` stages of the next plan.
 fn up_to(world: &mut World, stages: usize) {
-    let whole = plan(&world.desired, &world.observed).plan.unwrap();
+    let whole = world.propose().plan.unwrap();
     let stages = whole.stages[..stages].to_vec();
     world.apply(&Plan::proposed(whole.parent, whole.generation, whole.summary, stages));
 }
@@ -94,7 +94,7 @@ fn a_started_separation_finishes_even_if_the_setting_is_withdrawn() {
     world.host(4).shared_storages.clear();
     up_to(&mut world, 2);
     world.host(4).lives_alone = false;
-    let leave = plan(&world.desired, &world.observed).plan.unwrap();
+    let leave = world.propose().plan.unwrap();
     assert!(
         matches!(leave.stages[0].actions[&host(4)][..], [Action::Separate { .. }]),
         "{leave:?}"
@@ -114,7 +114,7 @@ fn a_started_separation_finishes_even_if_the_setting_is_withdrawn() {
         world.host(number).tombstones = other.collect();
     }
     world.host(4).inventory_state = InventoryState::Read;
-    let leave = plan(&world.desired, &world.observed).plan.unwrap();
+    let leave = world.propose().plan.unwrap();
     assert_eq!(leave.stages.last().unwrap().actions[&host(4)], [Action::LeaveCluster {}]);
 }
 
@@ -125,7 +125,7 @@ fn a_failed_separation_is_retried() {
     // After a failed separation pmxcfs runs again with the old database.
     world.host(4).inventory_state = InventoryState::Read;
     world.host(4).shared_storages = names(&["backup", "new", "san"]);
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
     world.host(4).shared_storages = names(&["san"]);
     let output = round(&mut world);
@@ -149,7 +149,7 @@ fn files_of_an_earlier_node_with_the_same_name_are_archived_before_a_join() {
     let mut world = separating();
     round(&mut world);
     world.desired.nodes.push(World::new(4).desired.nodes[3].clone());
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::GuestsOnJoiner));
     world.host(4).guests.clear();
     let output = round(&mut world);
@@ -174,7 +174,7 @@ fn dissolving() -> World {
 fn a_dissolution_needs_shared_storages_to_be_accepted() {
     let mut world = dissolving();
     world.host(3).shared_storages = names(&["san"]);
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
     world.host(3).may_share = names(&["san"]);
     let output = round(&mut world);
@@ -186,8 +186,8 @@ fn a_dissolution_makes_every_host_standalone_in_turn() {
     let mut world = dissolving();
     let mut gone = Vec::new();
     for _ in 0..3 {
-        let planned = plan(&world.desired, &world.observed);
-        let plan = guard(planned.plan.unwrap(), &world.desired, &world.observed).unwrap();
+        let planned = world.propose();
+        let plan = world.prove(planned.plan.unwrap()).unwrap();
         assert_eq!(plan.risk(), Risk::Dissolution);
         assert!(need(plan.risk(), &world.desired.rollout).is_some());
         gone.push(plan.summary.clone());
@@ -199,7 +199,7 @@ fn a_dissolution_makes_every_host_standalone_in_turn() {
         "Dissolve the cluster prod and make n1 standalone",
     ];
     assert_eq!(gone, output);
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.sentence, "the cluster prod is dissolved on all hosts");
     assert_eq!(planned.report.state, State::Settled);
     for number in 1..4 {
@@ -210,15 +210,15 @@ fn a_dissolution_makes_every_host_standalone_in_turn() {
 #[test]
 fn a_dissolution_finishes_one_removal_before_the_next() {
     let mut world = dissolving();
-    let stages = plan(&world.desired, &world.observed).plan.unwrap().stages;
+    let stages = world.propose().plan.unwrap().stages;
     let removes_node = |stage: &Stage| stage.summary.contains("from the nodelist");
     up_to(&mut world, stages.iter().position(removes_node).unwrap() + 1);
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(
         planned.report.waiting_for,
         ["Remove n2 from the cluster", "Remove n1 from the cluster"]
     );
-    let plan = guard(planned.plan.unwrap(), &world.desired, &world.observed).unwrap();
+    let plan = world.prove(planned.plan.unwrap()).unwrap();
     assert!(plan.stages[0].actions.contains_key(&host(3)), "{plan:?}");
     // Its removal was already approved, and nothing else stops.
     assert_eq!(plan.risk(), Risk::Live);
@@ -228,12 +228,12 @@ fn a_dissolution_finishes_one_removal_before_the_next() {
 fn shared_storage_or_a_stopped_last_member_blocks_a_dissolution() {
     let mut world = dissolving();
     world.host(3).shared_storages = names(&["san"]);
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
     let mut world = World::running(1, &[0]);
     world.desired.dissolves = true;
     world.host(1).stop();
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
 }
 
@@ -241,7 +241,7 @@ fn shared_storage_or_a_stopped_last_member_blocks_a_dissolution() {
 fn an_unclaimed_host_blocks_a_dissolution() {
     let mut world = dissolving();
     world.host(3).claim = Claim::Free;
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::MemberNotManaged));
 }
 
@@ -249,8 +249,8 @@ fn an_unclaimed_host_blocks_a_dissolution() {
 fn the_guards_refuse_a_dissolution_that_the_spec_does_not_ask_for() {
     let mut world = World::running(1, &[0]);
     world.desired.dissolves = true;
-    let last = plan(&world.desired, &world.observed).plan.unwrap();
+    let last = world.propose().plan.unwrap();
     world.desired.dissolves = false;
-    let verdict = guard(last, &world.desired, &world.observed);
+    let verdict = world.prove(last);
     assert_eq!(verdict, Err(Refusal::ActionMisplaced { stage: 1, host: host(1) }));
 }

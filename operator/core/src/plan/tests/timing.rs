@@ -4,8 +4,7 @@
 use super::goldens::{proven, round, settles};
 use super::world::{World, link, moved, read, wanted_link};
 use crate::conf::{Cipher, Hash, LinkOptions};
-use crate::guard::{Refusal, guard};
-use crate::plan::plan;
+use crate::guard::Refusal;
 
 #[test]
 fn the_token_timeout_scales_with_the_nodes_without_link_0_too() {
@@ -39,8 +38,8 @@ fn links_that_would_go_down_between_two_pings_are_refused() {
     for options in [interval, timeout] {
         let mut world = World::running(3, &[0]);
         world.desired.links[0].options = options;
-        let proposed = plan(&world.desired, &world.observed).plan.unwrap();
-        let verdict = guard(proposed, &world.desired, &world.observed);
+        let proposed = world.propose().plan.unwrap();
+        let verdict = world.prove(proposed);
         assert!(matches!(verdict, Err(Refusal::PingsTooRare { .. })), "{verdict:?}");
     }
     let mut world = World::running(3, &[0]);

@@ -4,7 +4,7 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Config, Hash, IP_VERSION, IpVersion, TRANSPORT, Transport};
 use crate::ids::Digest;
-use crate::plan::{Blocker, State, plan, wishes};
+use crate::plan::{Blocker, State, wishes};
 
 /// A cluster on udpu with keys left over from corosync 2, and a matching spec.
 pub(crate) fn on_udpu(nodes: u32) -> World {
@@ -45,7 +45,7 @@ pub(crate) fn to_udpu() -> World {
 /// Asserts that the transport blocks planning, and returns the message.
 #[track_caller]
 fn refused(world: &World) -> String {
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::OldTransport), "{planned:?}");
     planned.report.sentence
 }
@@ -110,7 +110,7 @@ fn the_transport_changes_before_the_rest_of_the_spec() {
         "{first}"
     );
     assert!(!first.contains("token: 4000"), "{first}");
-    while plan(&world.desired, &world.observed).plan.is_some() {
+    while world.propose().plan.is_some() {
         round(&mut world);
     }
     settles(&world);
@@ -178,7 +178,7 @@ fn a_drifted_or_stopped_member_blocks_the_switch() {
 fn the_switch_to_encrypted_knet_waits_for_all_authkeys() {
     let mut world = to_knet(3);
     world.host(2).authkey = None;
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::AuthkeyUnknown));
     (world.desired.totem.cipher, world.desired.totem.hash) = (None, None);
     assert!(round(&mut world).contains("Outage"), "no key is needed without encryption");
@@ -258,14 +258,14 @@ fn the_keys_of_the_switch_are_listed_as_differences() {
 fn a_broken_link_blocks_the_switch() {
     let mut world = to_knet(3);
     world.host(1).link_faults.insert((link(0), id(2)));
-    let planned = plan(&world.desired, &world.observed);
+    let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(Blocker::LinkNotConnected));
 }
 
 #[test]
 fn the_rollback_config_differs_from_the_old_one_only_in_its_version() {
     let world = to_knet(3);
-    let stage = plan(&world.desired, &world.observed).plan.unwrap().stages.remove(0);
+    let stage = world.propose().plan.unwrap().stages.remove(0);
     let old = world.observed.hosts[&host(1)].pmxcfs_file.clone().unwrap().text.unwrap();
     let back = stage.back.unwrap();
     assert_eq!(back.text, old.replace("config_version: 7", "config_version: 9"));

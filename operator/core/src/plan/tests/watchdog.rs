@@ -2,8 +2,7 @@
 
 use super::goldens::proven;
 use super::world::{World, host};
-use crate::guard::{Refusal, guard};
-use crate::plan::plan;
+use crate::guard::Refusal;
 use crate::pve::ha::HaState;
 use crate::rollout::approval::{Need, need_of_away};
 
@@ -16,8 +15,8 @@ pub(super) fn setting_token(millis: u32, ha: HaState) -> World {
 }
 
 fn verdict(world: &World) -> Result<(), Refusal> {
-    let proposed = plan(&world.desired, &world.observed).plan.unwrap();
-    guard(proposed, &world.desired, &world.observed).map(drop)
+    let proposed = world.propose().plan.unwrap();
+    world.prove(proposed).map(drop)
 }
 
 #[test]

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::change::{Action, ConfText, Course, Plan, Risk, Stage};
+use crate::change::{Action, ConfText, Course, Plan, Proposed, Proven, Risk, Stage};
 use crate::conf::quorum::{expected, is_quorate, needed_by};
 use crate::conf::{
     Config, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form, values_at_start,
 };
+use crate::guard::{Refusal, prove};
 use crate::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
 use crate::plan::tests::qdevice::device_votes;
+use crate::plan::{Planned, propose};
 use crate::pve::datacenter::{DatacenterView, Traffic};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
@@ -47,6 +49,16 @@ pub(crate) fn read(conf: &ConfText) -> Config {
 impl World {
     pub(crate) const fn situation(&self) -> Situation<'_> {
         Situation::new(&self.desired, &self.observed)
+    }
+
+    /// Runs the planner on this world.
+    pub fn propose(&self) -> Planned {
+        propose(self.situation()).planned
+    }
+
+    /// Runs the guards on a plan for this world.
+    pub fn prove(&self, plan: Plan<Proposed>) -> Result<Plan<Proven>, Refusal> {
+        prove(plan, self.situation()).map_err(|veto| veto.refusal)
     }
 
     /// A spec of nodes n1, n2 ... with one link, and as many hosts without any cluster.

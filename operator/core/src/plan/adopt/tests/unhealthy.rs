@@ -1,11 +1,10 @@
 //! Clusters that are in trouble, and a QDevice that was set up without the operator.
 
 use super::{adopted, of_pve5, refused, summary};
-use crate::guard::guard;
 use crate::ids::{ConfigVersion, Digest};
 use crate::plan::adopt::{Kind, adopt, places};
 use crate::plan::tests::world::{World, host};
-use crate::plan::{Blocker, State, plan};
+use crate::plan::{Blocker, State};
 use crate::situation::qdevice::{AlgorithmWish, DeviceView};
 
 /// Powers a node off without any declaration. Its last report has an old file.
@@ -116,11 +115,11 @@ fn reports_each_state_of_a_half_removed_qdevice() {
 #[track_caller]
 fn converge(world: &mut World) {
     for _ in 0..8 {
-        let Some(next) = plan(&world.desired, &world.observed).plan else { break };
-        let proven = guard(next, &world.desired, &world.observed).unwrap();
+        let Some(next) = world.propose().plan else { break };
+        let proven = world.prove(next).unwrap();
         world.apply(&proven);
     }
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Settled, "{}", report.sentence);
 }
 
@@ -145,7 +144,7 @@ fn a_join_that_needs_the_secret_does_not_start_without_it() {
     let mut larger = World::new(3);
     world.observed.hosts.insert(host(3), larger.host(3).clone());
     world.desired.nodes.push(larger.node(3).clone());
-    let report = plan(&world.desired, &world.observed).report;
+    let report = world.propose().report;
     assert_eq!(report.state, State::Blocked(Blocker::SecretUnusable), "{}", report.sentence);
 }
 

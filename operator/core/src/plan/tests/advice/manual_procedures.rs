@@ -3,7 +3,7 @@
 use super::case::{is_dropped, open_change, state};
 use crate::change::feature::Feature;
 use crate::change::{Action, Departure, Plan, Proposed, Tombstone};
-use crate::guard::{Refusal, guard};
+use crate::guard::Refusal;
 use crate::plan::Blocker;
 use crate::plan::tests::dead_nodes::dead;
 use crate::plan::tests::goldens::{blocks, proven, round, settles};
@@ -171,7 +171,7 @@ fn the_guards_refuse_a_wrong_record_of_a_manual_removal() {
                 spoil(record);
             }
         }
-        let verdict = guard(plan, &world.desired, &world.observed).map(drop);
+        let verdict = world.prove(plan).map(drop);
         assert_eq!(verdict, Err(Refusal::NotBuried { stage: 1 }));
     }
 }
