@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 use pvecm_core::change::{HostAction, HostEdit};
-use pvecm_core::conf::Config;
+use pvecm_core::conf::{Config, Document};
 use pvecm_core::net::host_files::{EditRefusal, Settings};
 use pvecm_core::net::link_quality::Limits;
 use pvecm_core::node::address::{Interface, Machine, PATHS};
@@ -23,7 +23,6 @@ use crate::stage::task::Task;
 /// An interface negotiates its speed for a few seconds, and the other hosts begin a little later.
 const SETTLES_MS: u64 = 15_000;
 const SERVER_MS: u64 = 8_000;
-const QNETD_PORT: u16 = 5403;
 
 /// Runs an action that is no rename.
 pub async fn run(host: &Host, task: &Task<'_>, action: &HostAction) -> Result<(), ActionError> {
@@ -90,6 +89,16 @@ fn own(host: &Host, address: IpAddr) -> Option<InterfaceAddress> {
 /// Fails if the links and the witness are unknown, because an edit could cut them off.
 fn config(host: &Host) -> Result<Option<Config>, StageError> {
     Ok(small_file::read_with(host, DiskFile::Conf, |bytes| Config::parse(&bytes)).or_fail()?)
+}
+
+fn qnetd_address(host: &Host) -> Result<Option<SocketAddr>, StageError> {
+    let file = small_file::read_with(host, DiskFile::Conf, |bytes| {
+        let document = Document::parse(&bytes);
+        Config::read(&document).map(|config| (config.quorum.device, document.qnetd_port()))
+    });
+    let Some((Some(device), port)) = file.or_fail()? else { return Ok(None) };
+    let ip = device.host.and_then(|host| host.parse().ok());
+    Ok(ip.map(|ip| SocketAddr::new(ip, port)))
 }
 
 /// corosync.conf may have a name for the address, which only this host can resolve.
@@ -196,8 +205,7 @@ fn reaches(
 
 /// Opens new connections, because an existing one says nothing about the new routes.
 async fn reaches_servers(host: &Host) -> Result<(), StageError> {
-    let witness = config(host)?.and_then(|config| config.quorum.device?.host?.parse().ok());
-    let witness = Vec::from_iter(witness.map(|ip| SocketAddr::new(ip, QNETD_PORT)));
+    let witness = Vec::from_iter(qnetd_address(host)?);
     for (what, addresses) in
         [("the API server", &host.settings.api_server()), ("the witness", &witness)]
     {

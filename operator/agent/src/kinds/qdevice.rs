@@ -5,6 +5,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use pvecm_core::conf::Document;
 use pvecm_core::ids::ClusterName;
 use pvecm_core::node::qdevice::{
     check_before_start, check_may_stop, check_no_votes, check_not_configured, check_votes,
@@ -17,8 +18,6 @@ use crate::ports::{Host, RequestFor, Unit};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::task::{Task, wait};
 
-/// The TCP port of QNetd.
-const PORT: u16 = 5403;
 /// The package with the daemon and its certificate tools.
 const PACKAGE: &str = "corosync-qdevice";
 
@@ -51,7 +50,7 @@ pub async fn request(
     subject: CertificateSubject<'_>,
 ) -> Result<(), ActionError> {
     task.check_parent(&observe(host))?;
-    check_witness(host, subject.witness).await?;
+    check_witness(host, task, subject.witness).await?;
     let attempt = task.pending.attempt;
     host.certificates.request(subject.certificate, attempt).await.map_err(not_started)
 }
@@ -64,7 +63,7 @@ pub async fn import(
     subject: CertificateSubject<'_>,
 ) -> Result<(), ActionError> {
     task.check_parent(&observe(host))?;
-    check_witness(host, subject.witness).await?;
+    check_witness(host, task, subject.witness).await?;
     let (bundle, attempt) = (task.secret()?, task.pending.attempt);
     let imported = host.certificates.import(subject.certificate, &bundle, attempt).await;
     imported.map_err(not_started)
@@ -72,11 +71,12 @@ pub async fn import(
 
 /// Checks the package and the connection to the witness before anything is created. An unreachable
 /// witness would cost the cluster a vote.
-async fn check_witness(host: &Host, witness: IpAddr) -> Result<(), ActionError> {
+async fn check_witness(host: &Host, task: &Task<'_>, witness: IpAddr) -> Result<(), ActionError> {
     if host.machine.package_version(PACKAGE).is_none() {
         return Err(not_started(StageError::PackageMissing(PACKAGE)));
     }
-    let at = SocketAddr::new(witness, PORT);
+    let port = Document::parse(task.pending.stage.config.text.as_bytes()).qnetd_port();
+    let at = SocketAddr::new(witness, port);
     host.network
         .answers(at)
         .await

@@ -8,6 +8,7 @@
 mod action;
 mod classify;
 pub mod counters;
+pub(crate) mod dropped_keys;
 pub mod feature;
 mod host_action;
 mod identity;

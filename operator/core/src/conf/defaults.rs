@@ -36,3 +36,7 @@ pub fn token_growth_millis(coefficient_millis: Option<u32>, nodes: usize) -> u32
 pub(super) fn pings_millis(token_millis: u32, pong_count: u32) -> (u32, u32) {
     (token_millis / pong_count.saturating_mul(2), token_millis / pong_count)
 }
+
+/// The shortest useful ping interval, because knet checks its links every 200 ms. The value is not
+/// 200, so that a later plan can tell a leftover from an administrator's setting.
+pub(crate) const QUICK_MILLIS: u32 = 199;

@@ -32,6 +32,7 @@ mod duplicate_addresses;
 pub mod edit;
 mod effective;
 pub mod encoding;
+pub(crate) mod entries;
 mod flat;
 pub(crate) mod host_drift;
 pub mod keys;
@@ -48,6 +49,7 @@ mod running;
 mod scan;
 mod settings;
 pub(crate) mod stall;
+mod suspended_qdevice;
 pub(crate) mod text;
 mod unset_key;
 mod validation_errors;
@@ -61,6 +63,7 @@ pub use config::{Config, Interface, Node, Quorum, QuorumDevice};
 pub use convert::{ConvertError, Converted, Step, convert, convert_running, obsolete_keys};
 pub use create::{Formation, NodeEntry, form};
 pub(crate) use default_build::BuildConflict;
+pub(crate) use defaults::QUICK_MILLIS;
 pub use defaults::{default_port, token_growth_millis};
 pub use derive_addresses::{CarryError, carried};
 pub use dialect::Dialect;
@@ -80,6 +83,8 @@ pub use running::{
     ping_timeout_millis, running_values, values_at_start,
 };
 pub use scan::{Problem, ProblemKind};
+#[doc(hidden)]
+pub use suspended_qdevice::QNETD_PORT;
 pub use unset_key::UnsetKey;
 pub use validation_errors::objections;
 pub use values::{ConfError, first_version_for_pmxcfs};

@@ -54,6 +54,19 @@ impl LinkOptions {
         keys.into_iter().filter_map(written).collect()
     }
 
+    /// Whether a key of an `interface` section is one of these options.
+    pub(super) fn has_key(name: &str) -> bool {
+        let all = Self {
+            priority: Some(0),
+            ping_interval_millis: Some(0),
+            ping_timeout_millis: Some(0),
+            ping_precision: Some(0),
+            pong_count: Some(0),
+            port: Some(0),
+        };
+        all.pairs().iter().any(|(key, _)| *key == name)
+    }
+
     /// Returns the desired options that differ from `written`.
     #[must_use]
     pub fn beyond(self, written: Self) -> Self {

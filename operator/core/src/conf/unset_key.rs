@@ -37,6 +37,18 @@ impl UnsetKey {
         }
     }
 
+    /// The key with the path of its section.
+    pub(crate) fn path(self) -> String {
+        let name = self.name();
+        match self {
+            Self::Token | Self::TokenCoefficient | Self::Consensus | Self::Totem(_) => {
+                format!("totem.{name}")
+            }
+            Self::Logging(_) => format!("{}.{name}", logging::SECTION),
+            Self::Link(link, _) => format!("totem.interface[{link}].{name}"),
+        }
+    }
+
     /// Whether a file overrides corosync's default with this key.
     pub(crate) fn is_set_in(self, config: &Config) -> bool {
         let name = self.name();

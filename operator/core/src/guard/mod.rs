@@ -9,7 +9,7 @@
 
 mod prove;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub use crate::compat::plan::guard;
 pub use crate::reason::refusal::Refusal;

@@ -3,7 +3,7 @@
 use crate::change::{Kind, Plan, Proposed, Proven, Stage};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::common::guard::{
-    actions, away_nodes, config, hosts, lint, merges, quorum_options, votes,
+    actions, away_nodes, config, hosts, lint, merges, quorum_options, unmanaged_keys, votes,
 };
 use crate::kinds::definition::{ArmedHa, Guard, guards};
 use crate::kinds::ha;
@@ -75,7 +75,8 @@ const fn common_before(kind: Kind) -> &'static [Guard] {
         Kind::Refresh => guards![
             actions::check_required_restarts,
             actions::check_declared_risks,
-            lint::check_no_new_lint_errors
+            lint::check_no_new_lint_errors,
+            unmanaged_keys::check_no_key_lost
         ],
         _other => &[],
     }

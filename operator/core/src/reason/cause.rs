@@ -58,6 +58,8 @@ pub enum Cause {
     HostRefusesEdit,
     /// The node that is to leave runs the server.
     NodeRunsServer,
+    /// A plan would lose a key of corosync.conf that the spec does not manage.
+    KeyWouldBeLost,
 }
 
 impl Cause {
@@ -86,6 +88,7 @@ impl Cause {
             // These concern a change that is planned already.
             Self::Released(_)
             | Self::EditUnwanted
+            | Self::KeyWouldBeLost
             | Self::DatabaseMayBeNewest
             | Self::RepairNotNeeded
             | Self::TrialFailed

@@ -587,6 +587,9 @@ impl Refusal {
     /// (blocker) with the same reason name.
     pub const BEGINS: &str = super::compat::REFUSED;
 
+    /// Stands for the lint code if [`Self::ConfigInvalid`] is about a key that the file has lost.
+    pub(super) const LOST_KEY: &str = "lost-key";
+
     /// Returns the message, including the prefix.
     #[must_use]
     pub fn sentence(&self) -> String {
@@ -597,6 +600,9 @@ impl Refusal {
     /// are a bug of the planner or end by themselves.
     pub(crate) fn template(&self) -> (String, Option<Cure>) {
         let (template, cure) = match self {
+            Self::ConfigInvalid { stage, code: Self::LOST_KEY, message } => {
+                return (format!("stage {stage}: its corosync.conf {message}"), None);
+            }
             Self::ConfigInvalid { stage, code, message } => {
                 let error = format!(
                     "stage {stage}: its corosync.conf has the lint error {code}: {message}"

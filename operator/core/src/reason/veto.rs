@@ -20,6 +20,13 @@ impl Veto {
     pub(crate) fn of_host(cause: impl Into<Cause>, host: &HostName, why: &'static str) -> Self {
         Self { cause: cause.into(), refusal: Refusal::ViewNotSound { host: host.clone(), why } }
     }
+
+    /// A refusal because a stage's corosync.conf lacks a key.
+    pub(crate) fn of_lost_key(stage: usize, key: &str) -> Self {
+        let message = format!("would lose `{key}`, which the spec does not manage");
+        let refusal = Refusal::ConfigInvalid { stage, code: Refusal::LOST_KEY, message };
+        Self { cause: Cause::KeyWouldBeLost, refusal }
+    }
 }
 
 impl From<Refusal> for Veto {

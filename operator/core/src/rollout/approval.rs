@@ -9,6 +9,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::records::OpenChange;
+use crate::change::dropped_keys::dropped_keys;
 use crate::change::{Action, Risk, Stage};
 use crate::ids::HostName;
 use crate::kinds::definition::Interrupts;
@@ -44,7 +45,8 @@ pub fn need(risk: Risk, rollout: &Rollout) -> Option<Need> {
 ///
 /// Cleaning up a removed host's cluster files has the risk `Live` if the operator removed the host,
 /// and `NodeRestart` after a manual removal. The administrator may have other plans for a manually
-/// removed host, so its cleanup always needs approval.
+/// removed host, so its cleanup always needs approval. So does a plan that deletes a key of
+/// corosync.conf which no spec can bring back.
 #[must_use]
 pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     let mut needs = Vec::new();
@@ -56,6 +58,9 @@ pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     }
     if needs.contains(&Need::RemovedManually) {
         return Some(Need::RemovedManually);
+    }
+    if !dropped_keys(stages).is_empty() {
+        needs.push(Need::Always);
     }
     needs.first().copied().or_else(|| need(Stage::worst(stages), rollout))
 }

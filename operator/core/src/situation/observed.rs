@@ -8,6 +8,7 @@ use ipnet::IpNet;
 use crate::change::{ConfText, StageResult, Tombstone};
 use crate::conf::host_drift::HostDrift;
 use crate::conf::quorum::Votes;
+use crate::conf::{Document, QNETD_PORT};
 use crate::conf::{WAIT_FOR_ALL, first_version_for_pmxcfs};
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
 use crate::pve::datacenter::{DatacenterView, Lines};
@@ -236,6 +237,16 @@ impl ObservedCluster {
     pub fn file_in_force(&self) -> Option<&FileView> {
         let mut quorate = self.current().filter(|(_, host)| host.quorate);
         quorate.find_map(|(_, host)| host.pmxcfs_file.as_ref())
+    }
+
+    /// The TCP port at which the nodes reach QNetd, even if they have no quorum.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn qnetd_port(&self) -> u16 {
+        let on_disks = self.current().filter_map(|(_, host)| host.disk_file.as_ref());
+        let mut files = self.file_in_force().into_iter().chain(on_disks);
+        let text = files.find_map(|file| file.text.as_ref());
+        text.map_or(QNETD_PORT, |text| Document::parse(text.as_bytes()).qnetd_port())
     }
 
     /// The highest `config_version` that was seen or reserved. The next configuration uses a higher

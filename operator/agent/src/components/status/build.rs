@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::change::feature::Feature;
 use pvecm_core::change::{StageKind, StageResult};
+use pvecm_core::conf::QNETD_PORT;
 use pvecm_core::ids::{HostName, NodeName};
 use pvecm_core::net::host_files::Settings;
 use pvecm_core::node::conf_file::ConfFile;
@@ -29,9 +30,6 @@ use crate::components::execute::group::progress;
 use crate::components::monitor::broken_links;
 use crate::host::identity::Identity;
 use crate::ports::{Host, SystemInfo};
-
-/// The default of `quorum.device.net.port`.
-const QNETD_PORT: u16 = 5403;
 
 /// Builds the part of the status that follows from an observation alone.
 pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>) -> PveHostStatus {

@@ -113,9 +113,10 @@ fn fault(device: &Device, lacking_votes: &[String], seen: &Observation) -> Optio
     let of = if lacking_votes.len() == 1 { format!(" on {first}") } else { " there".to_owned() };
     let agent_note = seen.state.observed.witness.as_ref().is_some_and(|witness| !witness.connected);
     let agent_note = if agent_note { "; the agent on the witness is disconnected too" } else { "" };
+    let port = seen.state.observed.qnetd_port();
     Some(format!(
         "the QDevice at {address} provides no votes to {who}: check `systemctl status \
-         corosync-qdevice`{of}, and that TCP port 5403 of {address} is reachable{agent_note}"
+         corosync-qdevice`{of}, and that TCP port {port} of {address} is reachable{agent_note}"
     ))
 }
 

@@ -12,6 +12,7 @@ mod tests;
 
 pub use error::ConvertError;
 pub use steps::Step;
+pub(super) use steps::is_obsolete;
 
 use std::collections::BTreeSet;
 

@@ -193,7 +193,7 @@ pub(super) fn obsolete_in(path: &str, section: &SectionView<'_>) -> Vec<String> 
 }
 
 /// Returns whether knet ignores the key.
-fn is_obsolete(section: &str, name: &str) -> bool {
+pub(in crate::conf) fn is_obsolete(section: &str, name: &str) -> bool {
     let standing = find(section, name).map(|key| key.standing);
     matches!(standing, Some(Standing::Corosync2Only | Standing::Deprecated | Standing::UdpOnly))
 }

@@ -14,6 +14,7 @@ pub use links::{
     add_link, remove_link, set_addresses, set_link_options, set_priority, unset_ping_interval,
 };
 pub use qdevice::{count_nodes_alone, remove_device, set_device};
+pub(crate) use qdevice::{discard_device, suspend_device};
 pub use transport::set_transport;
 
 use super::config::{Config, Node};

@@ -1,7 +1,8 @@
 //! Tests of adding, changing and removing the QDevice section.
 
 use crate::conf::Document;
-use crate::conf::edit::{remove_device, set_device};
+use crate::conf::edit::{remove_device, set_device, suspend_device};
+use crate::conf::lint::{Reader, lint};
 use crate::conf::{Config, QuorumDevice};
 
 const TEXT: &str = "\
@@ -70,4 +71,19 @@ fn rejects_invalid_votes_and_duplicate_or_missing_sections() {
     let twice = TEXT.replace("  # counts\n", &format!("  # counts\n{twice}"));
     assert!(remove_device(&Document::parse(twice.as_bytes())).is_err());
     assert!(remove_device(&Document::parse(TEXT.as_bytes())).is_err());
+}
+
+#[test]
+fn a_suspended_qdevice_returns_byte_for_byte_and_is_no_lint_finding() {
+    let plain = set_device(&Document::parse(TEXT.as_bytes()), &device("lms", None)).unwrap();
+    assert_eq!(text(&suspend_device(&plain).unwrap()), TEXT);
+    let tuned = text(&plain).replace("tls: on", "tls: on\n      # site B\n      port: 5404");
+    for tuned in [tuned.replace('\n', "\r\n"), tuned.trim_end().to_owned(), tuned] {
+        let suspended = suspend_device(&Document::parse(tuned.as_bytes())).unwrap();
+        assert_eq!(Config::read(&suspended).unwrap().quorum.device, None);
+        assert_eq!(suspended.qnetd_port(), 5404);
+        let findings = lint(&suspended, &Reader::TODAY);
+        assert!(findings.iter().all(|it| it.code.name != "unknown-section"), "{findings:?}");
+        assert_eq!(text(&set_device(&suspended, &device("lms", None)).unwrap()), tuned);
+    }
 }

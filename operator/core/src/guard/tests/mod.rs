@@ -72,7 +72,7 @@ macro_rules! refuses {
 
 mod authkey;
 mod away_nodes;
-mod cases;
+pub(crate) mod cases;
 mod datacenter;
 mod formation;
 mod guest_import;

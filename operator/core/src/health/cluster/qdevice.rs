@@ -69,7 +69,8 @@ fn unreachable(cluster: &Cluster<'_>, nodes: &[&str], is_all: bool) -> Option<Pr
     let problem = |subject: Subject, headline| {
         Problem::new(Code::QnetdUnreachable, subject.part("witness"), headline)
     };
-    let evidence = format!("TCP port 5403 does not answer to {}.", listed(nodes));
+    let port = cluster.observed.qnetd_port();
+    let evidence = format!("TCP port {port} does not answer to {}.", listed(nodes));
     let witness = cluster.observed.witness.as_ref().filter(|witness| witness.connected);
     Some(match witness.map(|witness| witness.serves) {
         Some(false) => problem(

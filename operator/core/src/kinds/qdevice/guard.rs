@@ -75,7 +75,8 @@ pub(crate) fn check_qdevice_can_start(case: &GuardInput<'_>) -> Result<(), Refus
             Some("lms") => device.votes.is_none(),
             Some(_) | None => false,
         };
-        if !(fits && one_each && device.model == "net" && device.tls.as_deref() == Some("on")) {
+        let uses_tls = matches!(device.tls.as_deref(), Some("on" | "required"));
+        if !(fits && one_each && device.model == "net" && uses_tls) {
             return Err(Refusal::DeviceWrong { stage: step.number });
         }
     }

@@ -57,7 +57,9 @@ pub(crate) fn goal(context: PlanContext<'_>) -> Option<Goal<'_>> {
             let is_left =
                 |device: &DeviceView| is_active(device) || is_absent(setting) && has_any(device);
             let any = baseline.up().any(|(_, member)| is_left(&member.view.device));
-            return (any || baseline.config.quorum.device.is_some()).then_some(Goal::Off);
+            let is_in_file = baseline.config.quorum.device.is_some()
+                || is_absent(setting) && baseline.document.suspended_qdevice().is_some();
+            return (any || is_in_file).then_some(Goal::Off);
         }
         Ok(Some(wanted)) => wanted,
     };
@@ -117,10 +119,10 @@ pub(crate) fn plan(context: PlanContext<'_>, goal: &Goal<'_>) -> Result<Plan<Pro
     }
     let mut builder = PlanBuilder::new(context)?;
     match goal {
-        Goal::Off => {
-            tear_down(&mut builder)?;
-            archive_certificates(&mut builder);
+        Goal::Off if context.situation.desired.device.as_ref().is_some_and(is_absent) => {
+            remove_for_good(&mut builder)?;
         }
+        Goal::Off => tear_down(&mut builder)?,
         Goal::On(wanted) => set_up(&mut builder, wanted)?,
         Goal::Unclear(obstacle) => return Err(obstacle.clone()),
     }
@@ -264,13 +266,15 @@ pub(crate) fn remark(desired: &DesiredCluster) -> Option<Remark> {
 
 /// Returns the QDevice that the spec asks for with these nodes.
 fn wanted<'a>(
-    PlanContext { situation: Situation { desired, observed, .. }, .. }: PlanContext<'a>,
+    PlanContext { situation: Situation { desired, observed, .. }, baseline }: PlanContext<'a>,
     config: &Config,
 ) -> Result<Option<DesiredQdevice<'a>>, Obstacle> {
     let Some(DeviceWish::Present(device)) = &desired.device else { return Ok(None) };
     let Some(entry) = entry(device.algorithm, desired, config)? else { return Ok(None) };
     let (source, address) = Source::of(&device.voter, desired, observed)?;
-    let entry = QuorumDevice { host: Some(address.to_string()), ..entry };
+    let tls = if baseline.document.qdevice_requires_tls() { "required" } else { "on" };
+    let entry =
+        QuorumDevice { host: Some(address.to_string()), tls: Some(tls.to_owned()), ..entry };
     Ok(Some(DesiredQdevice { source, address, entry, generation: device.generation }))
 }
 
@@ -315,7 +319,7 @@ fn entry(
         votes: device_votes,
         host: None,
         algorithm: Some(name.to_owned()),
-        tls: Some("on".to_owned()),
+        tls: None,
     }))
 }
 
@@ -410,8 +414,11 @@ fn set_up(builder: &mut PlanBuilder<'_>, wanted: &DesiredQdevice<'_>) -> Result<
         quorum_options::remove(builder)?;
         stop(builder);
         let links = builder.links().clone();
-        let summary =
+        let mut summary =
             format!("Add the QDevice at {}: {}", wanted.address, algorithm_name(&wanted.entry));
+        if builder.document().suspended_qdevice().is_some() {
+            summary.push_str(", with its earlier settings");
+        }
         builder.write(summary, &links, |document| edit::set_device(document, &wanted.entry))?;
         members.iter().map(|(host, _)| host.clone()).collect()
     };
@@ -472,17 +479,27 @@ fn algorithm_name(entry: &QuorumDevice) -> String {
     entry.algorithm.clone().unwrap_or_default()
 }
 
-/// Adds the stages that remove the QDevice, from any state.
+const REMOVAL: &str = "Remove the QDevice from corosync.conf";
+
+/// Adds the stages that remove the QDevice, from any state. Its settings stay for its return.
 fn tear_down(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
     stop(builder);
     if builder.config().quorum.device.is_some() {
         let links = builder.links().clone();
-        builder.write(
-            "Remove the QDevice from corosync.conf".to_owned(),
-            &links,
-            edit::remove_device,
-        )?;
+        builder.write(REMOVAL.to_owned(), &links, edit::suspend_device)?;
     }
+    Ok(())
+}
+
+/// Adds the stages that remove the QDevice with its settings and certificates.
+fn remove_for_good(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
+    stop(builder);
+    if builder.config().quorum.device.is_some() || builder.document().suspended_qdevice().is_some()
+    {
+        let links = builder.links().clone();
+        builder.write(REMOVAL.to_owned(), &links, edit::discard_device)?;
+    }
+    archive_certificates(builder);
     Ok(())
 }
 
@@ -500,11 +517,7 @@ pub(crate) fn stop(builder: &mut PlanBuilder<'_>) {
     }
 }
 
-/// Archives keys and certificates, but only if the spec asks for no QDevice at all.
 fn archive_certificates(builder: &mut PlanBuilder<'_>) {
-    if !builder.context().situation.desired.device.as_ref().is_some_and(is_absent) {
-        return;
-    }
     let members = members(builder);
     let holding = members.iter().filter(|(_, device)| has_any(device));
     let holding: Vec<_> = holding.map(|(host, _)| host.clone()).collect();

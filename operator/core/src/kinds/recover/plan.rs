@@ -133,7 +133,8 @@ fn refuse_witness(context: PlanContext<'_>) -> Result<(), Obstacle> {
         let message = format!(
             "{living} only lack the vote of {witness}, which is reachable; check that \
              corosync-qnetd runs there, and that corosync-qdevice on {living} reaches it on port \
-             5403/tcp"
+             {}/tcp",
+            baseline.document.qnetd_port()
         );
         return Obstacle::stop(Blocker::NotQuorate, message);
     }

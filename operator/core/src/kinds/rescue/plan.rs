@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::members::{Files, Members};
+use crate::change::dropped_keys::naming_dropped_keys;
 use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Parent, Plan, Probe, Proposed, Risk, Stage};
 use crate::conf::quorum::needed_by;
@@ -155,6 +156,7 @@ impl Rescue {
                 ..add
             },
         ];
+        let summary = naming_dropped_keys(summary, &stages);
         let ConfText { version, digest, .. } = baseline.conf;
         Ok(Plan::proposed(Some(Parent { version, digest }), desired.generation, summary, stages))
     }

@@ -1,10 +1,12 @@
 //! Guards on the udp and udpu transports and on full restarts.
 
 use crate::change::Action;
-use crate::conf::{Config, IP_VERSION, TRANSPORT, changed_values, edit};
+use crate::conf::{
+    Config, Document, EditError, IP_VERSION, SectionPath, TRANSPORT, changed_values, edit,
+};
 use crate::ids::NodeId;
 use crate::kinds::common::guard::config::check_returns_to_previous;
-use crate::kinds::common::guard::input::{GuardInput, Step};
+use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step};
 use crate::reason::refusal::Refusal;
 
 /// Prevents unverifiable changes on udp and udpu. These transports report no link status, and their
@@ -105,8 +107,9 @@ fn changes_more(old: &Config, new: &Config) -> bool {
 }
 
 /// Checks that the restart of one member rolls back to the configuration from before the plan, with
-/// two exceptions. It keeps the stage's votes, because a temporary extra vote keeps the other hosts
-/// quorate. It does not restore a removed QDevice, whose daemons were stopped.
+/// three exceptions. It keeps the stage's votes, because a temporary extra vote keeps the other hosts
+/// quorate. It does not restore a removed QDevice, whose daemons were stopped, nor
+/// `two_node`, with which the restarted node would wait for all others.
 pub(crate) fn check_rollback(case: &GuardInput<'_>, step: &Step<'_>) -> Result<(), Refusal> {
     if step.stage.restarts_all() {
         return check_returns_to_previous(case, step);
@@ -114,12 +117,26 @@ pub(crate) fn check_rollback(case: &GuardInput<'_>, step: &Step<'_>) -> Result<(
     let (stage, new) = (step.number, &step.config.config);
     let (parent, back) =
         case.parent.as_ref().zip(step.back.as_ref()).ok_or(Refusal::NoWayBack { stage })?;
-    let removes_qdevice = parent.config.quorum.device.is_some() && new.quorum.device.is_none();
-    let origin = if removes_qdevice {
-        edit::remove_device(&parent.document)
-    } else {
-        Ok(parent.document.clone())
-    };
+    let origin = without_removed_quorum_settings(parent, &step.config);
     let origin = origin.and_then(|origin| edit::with_votes(&origin, new));
     back.is_renumbered(origin).then_some(()).ok_or(Refusal::WrongWayBack { stage })
+}
+
+/// Returns `parent` without the QDevice and the quorum options that `new` lacks.
+fn without_removed_quorum_settings(
+    parent: &ParsedConfig,
+    new: &ParsedConfig,
+) -> Result<Document, EditError> {
+    let quorum = SectionPath::top("quorum");
+    let mut origin = parent.document.clone();
+    for option in ["two_node", "wait_for_all"] {
+        if origin.value(&quorum, option).is_some() && new.document.value(&quorum, option).is_none()
+        {
+            origin = edit::unset(&origin, &quorum, option)?;
+        }
+    }
+    if parent.config.quorum.device.is_some() && new.config.quorum.device.is_none() {
+        return edit::suspend_device(&origin);
+    }
+    Ok(origin)
 }

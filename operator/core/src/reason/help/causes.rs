@@ -168,6 +168,15 @@ pages! { Cause, Released:
         act: "Install the package pvecm-server on a node that stays, and run `kubectl pvecm \
             adopt` there. Then remove the node from there."
     }
+    KeyWouldBeLost {
+        means: "A plan would delete a key from corosync.conf that the spec does not manage, without \
+            naming it and asking for approval.",
+        prevents: "A setting that was made by hand, such as the QDevice's tie breaker, would be lost \
+            unnoticed.",
+        act: "This is a bug in the operator. Report it with the condition's message. To continue, \
+            remove the key from /etc/pve/corosync.conf, raise `config_version`, and add the key \
+            again after the change."
+    }
     TrialFailed {
         means: "SSH or port 8006 worked between two nodes before the last change, and fails after it.",
         prevents: "The change would count as done although migrations or the web interface fail.",

@@ -20,16 +20,17 @@ fn act(fake: &FakeHost, action: Action) -> Result<(), ActionError> {
     })
 }
 
+fn certificate_request() -> Action {
+    Action::RequestCertificate {
+        cluster: "prod".parse().unwrap(),
+        authority: "authority".to_owned(),
+        witness: "10.0.0.9".parse().unwrap(),
+        generation: 2,
+    }
+}
+
 fn request(fake: &FakeHost) -> Result<(), ActionError> {
-    act(
-        fake,
-        Action::RequestCertificate {
-            cluster: "prod".parse().unwrap(),
-            authority: "authority".to_owned(),
-            witness: "10.0.0.9".parse().unwrap(),
-            generation: 2,
-        },
-    )
+    act(fake, certificate_request())
 }
 
 fn start(fake: &FakeHost) -> Result<(), ActionError> {
@@ -78,6 +79,21 @@ fn unreachable_witness_is_detected_before_a_key_is_created() {
     fake.world().device = Device::default();
     fake.world().inject(Fault::PackagesMissing);
     assert!(refusal(request(&fake)).contains("corosync-qdevice is not installed"));
+}
+
+#[test]
+fn the_witness_is_tried_at_the_port_of_an_active_or_suspended_qdevice() {
+    for section in ["quorum", "pvecm_suspended"] {
+        let fake = member();
+        fake.world().device.refuses = Some("10.0.0.9".parse().unwrap());
+        let mut stage = stage(Course::Local);
+        stage.config.text = format!("{section} {{\ndevice {{\nnet {{\nport: 5404\n}}\n}}\n}}\n");
+        let done = with_task(&fake, &pending(&fake, stage, Some(parent())), |task| {
+            block_on(run_actions(&fake.host(), task, &[certificate_request()])).map(|_| ())
+        });
+        let why = refusal(done);
+        assert!(why.contains("10.0.0.9:5404"), "{why}");
+    }
 }
 
 /// Every host checks the configuration that the stage starts from, instead of relying on the

@@ -12,6 +12,7 @@ use crate::conf::document::{Document, SectionView, Value};
 use crate::conf::keys::{self, Kind, Standing};
 use crate::conf::lint::Code;
 use crate::conf::lint::report::{Report, quoted};
+use crate::conf::suspended_qdevice::SUSPENDED;
 
 const PARSER: &str = "measured on corosync 3.1.7";
 
@@ -194,6 +195,9 @@ impl Walk<'_, '_, '_, '_> {
         for section in parent.all_sections() {
             let name = String::from_utf8_lossy(section.name());
             let path = if path.is_empty() { name.into_owned() } else { format!("{path}.{name}") };
+            if path == SUSPENDED {
+                continue;
+            }
             if !is_known(&path, self.facts.dialect) {
                 let message = format!(
                     "section {} is unknown and has no effect; correct its name, or remove it",

@@ -2,14 +2,17 @@
 
 use super::{BEFORE_GUARDS, Case, Table, case, replace};
 use crate::change::{Action, Risk};
+use crate::conf::LinkMode;
 use crate::guard::tests::reloads::restarting;
 use crate::guard::tests::removal::{halving, without_extra_vote};
 use crate::guard::tests::{adding, joining, voting};
 use crate::ids::{ConfigVersion, Digest};
+use crate::plan::tests::qdevice_settings::tuned;
 use crate::plan::tests::quorum_options::growing;
 use crate::plan::tests::world::{host, id};
+use crate::situation::qdevice::AlgorithmWish;
 
-pub(super) const TABLES: &[Table] = &[configs, hosts, votes, actions];
+pub(super) const TABLES: &[Table] = &[configs, keys, hosts, votes, actions];
 
 fn configs() -> Vec<Case> {
     vec![
@@ -41,6 +44,28 @@ fn configs() -> Vec<Case> {
         }),
         case("check_no_new_lint_errors", "ConfigInvalid", adding(), |_, stages| {
             replace(stages, "ip_version: ipv4-6", "ip_version: ipv6");
+        }),
+    ]
+}
+
+fn keys() -> Vec<Case> {
+    let mut suspending = tuned(2, AlgorithmWish::Auto);
+    suspending.desired.totem.link_mode = Some(LinkMode::Active);
+    let mut labelled = adding();
+    labelled.rewrite(|text| text.replace("name: n3", "name: n3\nrack: 4"));
+    let guard = "check_no_key_lost";
+    vec![
+        case(guard, "KeyWouldBeLost", adding(), |_, stages| replace(stages, "debug: off", "")),
+        // The change would wait for approval, but its summary does not name the key.
+        case(guard, "`nodelist.node[3].rack`", labelled, |_, stages| {
+            replace(stages, "rack: 4", "");
+        }),
+        case(guard, "`quorum.device.net.tls`", suspending.clone(), |_, stages| {
+            replace(stages, "tls: required", "tls: on");
+        }),
+        // The key returns with the QDevice, but not if the change ends before.
+        case(guard, "`quorum.device.net.port`", suspending, |_, stages| {
+            replace(&mut stages[1..2], "port: 5404", "");
         }),
     ]
 }

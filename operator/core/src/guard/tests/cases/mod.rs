@@ -18,7 +18,7 @@ use crate::kinds::definition::Guard;
 use crate::plan::tests::lost_writes::Reports;
 use crate::plan::tests::world::World;
 use crate::plan::tests::{advice, causes};
-use crate::plan::{Blocker, Symptoms};
+use crate::plan::{Blocker, Symptoms, propose};
 use crate::reason::{Cause, Veto};
 use crate::situation::Situation;
 use crate::situation::host_setup::HostSetup;
@@ -27,8 +27,8 @@ use crate::situation::host_setup::HostSetup;
 const BEFORE_GUARDS: &str = "GuardInput::read";
 
 /// A plan with the cluster that it is for.
-struct Proposal {
-    world: World,
+pub(crate) struct Proposal {
+    pub world: World,
     setup: HostSetup,
     symptoms: Option<Symptoms>,
     health: Reports,
@@ -48,7 +48,7 @@ impl From<World> for Proposal {
 }
 
 impl Proposal {
-    fn situation(&self) -> Situation<'_> {
+    pub fn situation(&self) -> Situation<'_> {
         let Self { setup, symptoms, health, .. } = self;
         Situation { setup, health, symptoms: symptoms.as_ref(), ..self.world.situation() }
     }
@@ -120,6 +120,15 @@ fn all_cases() -> impl Iterator<Item = Case> {
     let files =
         [common::TABLES, members::TABLES, settings::TABLES, repairs::TABLES, host_edits::TABLES];
     files.into_iter().flatten().flat_map(|table| table())
+}
+
+/// The clusters of all cases without their faults. Several cases share one, which is returned once.
+pub(crate) fn valid_proposals() -> impl Iterator<Item = Proposal> {
+    let mut seen = BTreeSet::new();
+    let is_new = move |it: &Proposal| seen.insert((it.plan.summary.clone(), it.plan.stages.len()));
+    // A few cases have a handmade plan for a spec that the planner refuses.
+    let is_planned = |it: &Proposal| propose(it.situation()).planned.plan.is_some();
+    all_cases().map(|case| case.proposal).filter(is_planned).filter(is_new)
 }
 
 fn all_guard_names() -> impl Iterator<Item = &'static str> {

@@ -23,6 +23,7 @@ use crate::situation::separation::separates;
 pub(crate) struct GuardInput<'a> {
     /// Its spec is the [target](Situation::target).
     pub situation: Situation<'a>,
+    pub plan: &'a Plan<Proposed>,
     /// The nodes that were removed from the spec.
     leaving: &'a [DesiredNode],
     /// The spec's nodes and the leaving nodes, by name.
@@ -136,7 +137,8 @@ impl<'a> GuardInput<'a> {
             }
         }
         let steps = Vec::new();
-        let mut case = Self { situation, leaving, named, stopped, away, parent, members, steps };
+        let mut case =
+            Self { situation, plan, leaving, named, stopped, away, parent, members, steps };
         case.stopped = case.stopped();
         case.away = left_out(&case);
         case.members = case.members();

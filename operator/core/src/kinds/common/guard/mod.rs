@@ -9,4 +9,5 @@ pub(crate) mod lint;
 pub(crate) mod merges;
 pub(crate) mod quorum_options;
 pub(crate) mod repairs;
+pub(crate) mod unmanaged_keys;
 pub(crate) mod votes;

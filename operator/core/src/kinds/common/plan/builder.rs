@@ -11,6 +11,7 @@ use std::net::IpAddr;
 
 use super::context::PlanContext;
 use super::temporary_timers;
+use crate::change::dropped_keys::naming_dropped_keys;
 use crate::change::{
     Action, ConfText, Course, Parent, Plan, Probe, Proposed, Risk, Stage, Tombstone,
 };
@@ -497,7 +498,7 @@ impl<'a> PlanBuilder<'a> {
         Plan::proposed(
             Some(Parent { version, digest }),
             self.context.situation.desired.generation,
-            summary,
+            naming_dropped_keys(summary, &self.stages),
             self.stages,
         )
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::conf::entries::is_stated_qdevice_key;
 use crate::ids::LinkNumber;
 use crate::situation::desired::DesiredCluster;
 
@@ -27,7 +28,7 @@ pub fn is_managed(desired: &DesiredCluster, key: &str) -> bool {
     let mut totem = desired.totem.pairs().into_iter();
     let mut logging = desired.logging.pairs().into_iter();
     key == "totem.cluster_name"
-        || (desired.device.is_some() && key.starts_with("quorum.device."))
+        || (desired.device.is_some() && is_stated_qdevice_key(key))
         || key.strip_prefix("totem.").is_some_and(|key| totem.any(|(known, _)| known == key))
         || key.strip_prefix("logging.").is_some_and(|key| logging.any(|(known, _)| known == key))
 }

@@ -1,12 +1,11 @@
 //! Settings that make corosync react sooner during one stage. A later stage removes them.
 
-use crate::conf::{Config, Document, EditError, LinkOptions, SectionPath, UnsetKey, edit};
+use crate::conf::{
+    Config, Document, EditError, LinkOptions, QUICK_MILLIS, SectionPath, UnsetKey, edit,
+};
 use crate::ids::LinkNumber;
 use crate::situation::desired::DesiredCluster;
 
-/// The shortest useful ping interval, because knet checks its links every 200 ms. The value is not
-/// 200, so that a later plan can tell a leftover from an administrator's setting.
-pub(crate) const QUICK_MILLIS: u32 = 199;
 const MISS_COUNT: &str = "miss_count_const";
 
 /// Whether a link has the short ping interval of a stage, which the spec does not ask for. Left in the

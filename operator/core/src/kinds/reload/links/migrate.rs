@@ -13,13 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
 
-use crate::conf::{Config, Document, EditError, LinkOptions, default_port, edit};
+use crate::conf::{Config, Document, EditError, LinkOptions, QUICK_MILLIS, default_port, edit};
 use crate::ids::{LinkNumber, NodeId};
 use crate::kinds::common::plan::addresses;
 use crate::kinds::common::plan::addresses::Owners;
 use crate::kinds::common::plan::baseline::{Baseline, Member};
 use crate::kinds::common::plan::builder::PlanBuilder;
-use crate::kinds::common::plan::temporary_timers::{QUICK_MILLIS, has_fast_pings, with_fast_pings};
+use crate::kinds::common::plan::temporary_timers::{has_fast_pings, with_fast_pings};
 use crate::reason::Obstacle;
 use crate::situation::desired::DesiredCluster;
 
