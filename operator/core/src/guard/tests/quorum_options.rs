@@ -2,6 +2,7 @@
 
 use super::{proposed, rewrite, verdict};
 use crate::change::{Parent, Probe};
+use crate::conf::LinkMode;
 use crate::guard::Refusal;
 use crate::plan::tests::quorum_options::growing;
 use crate::plan::tests::world::World;
@@ -66,4 +67,14 @@ fn refuses_to_remove_any_other_option() {
     let world = growing().with_options("wait_for_all: 1");
     let refusal = verdict_with(world, "wait_for_all", "last_man_standing");
     assert_eq!(refusal, Err(Refusal::ArithmeticUnknown { stage: 2 }));
+}
+
+#[test]
+fn a_restart_may_remove_two_node_but_no_other_option() {
+    let mut world = World::running(2, &[0]).with_options("two_node: 1\nwait_for_all: 0");
+    world.desired.totem.link_mode = Some(LinkMode::Active);
+    assert_eq!(verdict(&world, |_| ()), Ok(()));
+    refuses!(world, Refusal::ArithmeticUnknown { stage: 1 }, |stages| stages.truncate(1));
+    let refusal = verdict_with(world, "wait_for_all: 0", "wait_for_all: 1");
+    assert_eq!(refusal, Err(Refusal::ArithmeticUnknown { stage: 1 }));
 }

@@ -207,7 +207,6 @@ fn refuses_restarts_with_other_quorum_options() {
     world.desired.totem.link_mode = Some(LinkMode::Active);
     let plan = world.propose().plan.unwrap();
     world.rewrite(|text| text.replace("votequorum\n", "votequorum\n  two_node: 1\n"));
-    assert!(world.propose().plan.is_none());
     let mut plan = plan;
     let file = world.host(1).pmxcfs_file.clone().unwrap();
     plan.parent.as_mut().unwrap().digest = file.digest;
@@ -344,7 +343,6 @@ fn refuses_a_full_restart_with_other_quorum_options() {
     let mut world = stopping();
     let mut plan = world.propose().plan.unwrap();
     world.rewrite(|text| text.replace("votequorum\n", "votequorum\n  two_node: 1\n"));
-    assert!(world.propose().plan.is_none());
     let file = world.host(1).pmxcfs_file.clone().unwrap();
     plan.parent.as_mut().unwrap().digest = file.digest;
     for text in

@@ -75,19 +75,20 @@ pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle
     let mut builder = PlanBuilder::new(context)?;
     let is_dead = view.declared_dead().is_some();
     let with_device = is_dead && qdevice::plan::is_removed_with_dead_nodes(&builder, &node.host)?;
+    // No vote is ever missing if the node is removed together with the QDevice or `two_node`.
+    let lacks_vote = !with_device && !quorum_options::is_two_node_with_one_dead(baseline);
+    let two_node = if lacks_vote {
+        quorum_options::remove_two_node(&mut builder)?
+    } else {
+        quorum_options::refuse(context).map(|()| "")?
+    };
     if with_device {
-        // The QDevice only returns after the last dead node is removed, so check all of them first.
-        for (_, Member { node, view }) in baseline.stopped() {
-            refuse_references(&node.host, view, &self::cleaned(desired, view), false)?;
-            refuse_settings(&node.host, view, false)?;
-        }
+        refuse_leftovers_of_dead_nodes(desired, baseline)?;
     } else {
         qdevice::plan::suspend(&mut builder)?;
     }
     let host = &node.host;
     vote_steps::lower_to_one(&mut builder, id)?;
-    // No vote is ever missing if the node is removed together with the QDevice or `two_node`.
-    let lacks_vote = !with_device && !quorum_options::is_two_node_with_one_dead(baseline);
     let lent = lacks_vote.then(|| vote_steps::lend_without(&mut builder, id)).transpose()?;
     if !cleaned.is_empty() {
         builder.clean(id, &node.name, cleaned);
@@ -124,8 +125,20 @@ pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle
     if alone.is_some() {
         summary += context.situation.ended_copy([host]);
     }
-    let plan = builder.finish(summary);
+    let plan = builder.finish(summary + two_node);
     ha::plan::with_ha_stages(plan, desired, baseline).map(Some)
+}
+
+/// The QDevice only returns after the last dead node is removed, so all of them are checked first.
+fn refuse_leftovers_of_dead_nodes(
+    desired: &DesiredCluster,
+    baseline: &Baseline<'_>,
+) -> Result<(), Obstacle> {
+    for (_, Member { node, view }) in baseline.stopped() {
+        refuse_references(&node.host, view, &cleaned(desired, view), false)?;
+        refuse_settings(&node.host, view, false)?;
+    }
+    Ok(())
 }
 
 /// Refuses to remove the member that runs the server. A cluster that is dissolved needs none afterwards.
@@ -174,10 +187,11 @@ fn dissolve(
         return Obstacle::stop(Blocker::NotQuorate, message);
     }
     let mut builder = PlanBuilder::new(context)?;
+    let two_node = quorum_options::remove_two_node(&mut builder)?;
     let shared = view.inventory().map(|known| known.shared_storages.clone()).unwrap_or_default();
     leave(&mut builder, &node.host, Some(&shared));
     let message = format!(
-        "Dissolve the cluster {} and make {} standalone{}",
+        "Dissolve the cluster {} and make {} standalone{}{two_node}",
         context.situation.desired.name,
         node.host,
         context.situation.ended_copy([&node.host])
@@ -273,7 +287,7 @@ fn cleaned(desired: &DesiredCluster, view: &HostView) -> BTreeSet<Reference> {
 
 fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
     let PlanContext { situation: Situation { desired, .. }, baseline } = context;
-    quorum_options::refuse(context)?;
+    quorum_options::refuse_all_but_two_node(context)?;
     if baseline.leaving().count() == baseline.members().count() && !desired.dissolves {
         let message =
             "the spec keeps none of the current members; keep one until a new node has joined";

@@ -93,17 +93,29 @@ fn moves_to(config: &Config, transport: Option<Transport>) -> Option<Transport> 
     transport.filter(|to| *to != config.transport())
 }
 
+/// Whether the file and all running daemons use knet.
+fn runs_knet(baseline: &Baseline<'_>) -> bool {
+    let mut started = baseline.up().filter_map(|(_, it)| it.view.started_with.get(TRANSPORT));
+    baseline.config.transport().is_knet() && started.all(|transport| transport == "knet")
+}
+
 /// Plans the change.
 pub fn plan(context: PlanContext<'_>, goal: Goal) -> Result<Plan<Proposed>, Obstacle> {
     let PlanContext { situation: Situation { desired, .. }, baseline } = context;
     // corosync-qdevice exits with corosync, and an unmanaged one would not be started again.
-    quorum_options::refuse(context)?;
+    if runs_knet(baseline) {
+        quorum_options::refuse_all_but_two_node(context)?;
+    } else {
+        // Removing `two_node` is a reload, which udp and udpu cannot verify.
+        quorum_options::refuse(context)?;
+    }
     baseline.refuse_link_faults(&baseline.config.links())?;
     let moves = moves_to(&baseline.config, goal.transport);
     if let Some(to) = moves {
         transport::refuse_unsupported(desired, baseline, to)?;
     }
     let mut builder = PlanBuilder::new(context)?;
+    let two_node = quorum_options::remove_two_node(&mut builder)?;
     qdevice::plan::suspend(&mut builder)?;
     let members = baseline.member_hosts();
     let summary = format!("Stop corosync on {members}, then start it with {}", goal.description());
@@ -113,5 +125,5 @@ pub fn plan(context: PlanContext<'_>, goal: Goal) -> Result<Plan<Proposed>, Obst
         edit::set_totem(&document, &goal.to_write())
     })?;
     qdevice::plan::restore(&mut builder)?;
-    Ok(builder.finish(format!("{} ({members})", goal.summary())))
+    Ok(builder.finish(format!("{} ({members}){two_node}", goal.summary())))
 }

@@ -59,10 +59,12 @@ pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Option<Goal> {
 /// Plans the change.
 pub fn plan(context: PlanContext<'_>, goal: &Goal) -> Result<Plan<Proposed>, Obstacle> {
     if !goal.restart.is_empty() {
-        quorum_options::refuse(context)?;
+        quorum_options::refuse_all_but_two_node(context)?;
     }
     let mut builder = PlanBuilder::new(context)?;
+    let mut two_node = "";
     if !goal.restart.is_empty() {
+        two_node = quorum_options::remove_two_node(&mut builder)?;
         qdevice::plan::suspend(&mut builder)?;
     }
     let origin = builder.document().clone();
@@ -78,7 +80,7 @@ pub fn plan(context: PlanContext<'_>, goal: &Goal) -> Result<Plan<Proposed>, Obs
     }
     qdevice::plan::restore(&mut builder)?;
     let members = context.baseline.member_hosts();
-    Ok(builder.finish(format!("{} (on {members})", goal.summary())))
+    Ok(builder.finish(format!("{} (on {members}){two_node}", goal.summary())))
 }
 
 /// Adds a restart, with the temporary votes that the other nodes need during it.

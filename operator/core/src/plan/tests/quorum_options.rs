@@ -2,9 +2,10 @@
 
 use super::goldens::{blocks, proven, round, settles};
 use super::qdevice::widowed;
+use super::transport::to_knet;
 use super::world::World;
 use crate::change::{Plan, Proposed, Risk};
-use crate::conf::WAIT_FOR_ALL;
+use crate::conf::{IpVersion, LinkMode, WAIT_FOR_ALL};
 use crate::plan::Blocker;
 use crate::situation::qdevice::AlgorithmWish;
 
@@ -120,4 +121,37 @@ fn no_write_loses_quorum_briefly_while_a_daemon_would_then_wait_for_dead_nodes()
     world.host(1).started_with.insert(WAIT_FOR_ALL.to_owned(), "1".to_owned());
     assert!(blocks(&world, Blocker::NotQuorate).contains("`wait_for_all`"));
     assert!(world.prove(plan).is_err());
+}
+
+#[test]
+fn a_removal_or_a_restart_removes_two_node_first_and_says_so() {
+    type Edit = fn(&mut World);
+    let edits: [(u32, Edit); 5] = [
+        (2, |world| world.desired.nodes.truncate(1)),
+        (3, |world| world.desired.nodes.truncate(2)),
+        (1, |world| world.desired.dissolves = true),
+        (2, |world| world.desired.totem.link_mode = Some(LinkMode::Active)),
+        (2, |world| world.desired.totem.ip_version = Some(IpVersion::Ipv4)),
+    ];
+    for options in ["two_node: 1", "two_node: 1\nwait_for_all: 0"] {
+        for (nodes, edit) in edits {
+            let mut world = World::running(nodes, &[0]).with_options(options);
+            edit(&mut world);
+            let plan = proven(&world);
+            assert!(plan.summary.contains("; this removes `two_node`"), "{}", plan.summary);
+            assert!(summaries(&plan)[0].starts_with("Remove `two_node`"), "{}", plan.summary);
+            assert!(plan.stages.iter().all(|stage| !stage.config.text.contains("two_node")));
+            round(&mut world);
+            settles(&world);
+        }
+    }
+}
+
+/// No reload can be verified on udpu, and a running corosync keeps `wait_for_all`.
+#[test]
+fn two_node_blocks_a_restart_on_udpu_or_beside_wait_for_all() {
+    blocks(&to_knet(2).with_options("two_node: 1"), Blocker::QuorumOptionsNotSupported);
+    let mut world = World::running(2, &[0]).with_options("two_node: 1\nwait_for_all: 1");
+    world.desired.totem.link_mode = Some(LinkMode::Active);
+    assert!(blocks(&world, Blocker::QuorumOptionsNotSupported).contains("`wait_for_all`"));
 }

@@ -447,8 +447,8 @@ pages! { Blocker:
             quorum.",
         act: "For a QDevice, add the setting from the message to the spec. Remove other options \
             from /etc/pve/corosync.conf, and raise `config_version`. A plan that adds a node or a \
-            QDevice removes `two_node`, `wait_for_all` and `expected_votes` itself. If one of two \
-            nodes is dead, it is removed together with `two_node`, and lost quorum can be \
+            QDevice removes `two_node`, `wait_for_all` and `expected_votes` itself. On knet, a \
+            removal or a restart removes `two_node`. Lost quorum can be \
             recovered with `two_node` or a QDevice in the file. With other options, make sure that \
             the lost machines are off, and remove them yourself: run `pvecm expected` before each \
             `pvecm delnode`."

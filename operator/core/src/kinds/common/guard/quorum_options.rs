@@ -5,7 +5,7 @@
 //! `expected_votes`.
 
 use super::input::{GuardInput, ParsedConfig, Step};
-use crate::change::Probe;
+use crate::change::{Action, Probe};
 use crate::conf::quorum::{expected, needed_by};
 use crate::reason::refusal::Refusal;
 
@@ -22,11 +22,14 @@ pub(crate) fn only_removes_options(step: &Step<'_>) -> bool {
 
 /// Prevents a read-only cluster. A node that was quorate through `two_node` or a low
 /// `expected_votes` loses quorum at the reload that removes the option. The options also protect a
-/// cluster of two nodes, so they may only go if the plan adds a node or a QDevice.
+/// cluster of two nodes, so they may only go if the plan adds a node or a QDevice. `two_node` may
+/// also go if the plan stops a node, for which the votes have to be counted.
 pub(crate) fn check_option_removal(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in case.steps.iter().filter(|step| only_removes_options(step)) {
         let stage = step.number;
-        if !case.steps[stage..].iter().any(adds_voter) {
+        let later = &case.steps[stage..];
+        let is_for_stop = removes_only_two_node(step) && later.iter().any(stops_node);
+        if !is_for_stop && !later.iter().any(adds_voter) {
             return Err(Refusal::ArithmeticUnknown { stage });
         }
         step.configs().try_for_each(|parsed| check_quorate(step, parsed))?;
@@ -35,6 +38,19 @@ pub(crate) fn check_option_removal(case: &GuardInput<'_>) -> Result<(), Refusal>
         removed.try_for_each(|(key, _)| check_probed(step, key))?;
     }
     Ok(())
+}
+
+/// `wait_for_all: 0` is the default without `two_node`, so it may go too.
+fn removes_only_two_node(step: &Step<'_>) -> bool {
+    let mut options = step.before.iter().flat_map(ParsedConfig::quorum_keys);
+    options.all(|option| matches!(option, (b"provider" | b"two_node", _) | (b"wait_for_all", b"0")))
+}
+
+fn stops_node(step: &Step<'_>) -> bool {
+    step.stage.restarts_one()
+        || step.stage.restarts_all()
+        || !step.dropped().is_empty()
+        || step.stage.actions.values().flatten().any(Action::leaves_for_good)
 }
 
 fn adds_voter(step: &Step<'_>) -> bool {

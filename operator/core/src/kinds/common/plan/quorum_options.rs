@@ -1,8 +1,8 @@
 //! The options in the `quorum` section that alter the majority.
 //!
 //! The vote arithmetic only covers a plain nodelist. A plan that adds a node or a QDevice first
-//! removes the options that small clusters use instead. Other changes of members or votes are
-//! refused.
+//! removes the options that small clusters use instead. A plan that removes a node or restarts
+//! corosync first removes `two_node`. Other changes of members or votes are refused.
 
 use super::baseline::{Baseline, MemberState};
 use super::builder::PlanBuilder;
@@ -32,6 +32,28 @@ pub(crate) fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
 /// Like [`refuse`], for a plan that calls [`remove`].
 pub(crate) fn refuse_unremovable(context: PlanContext<'_>) -> Result<(), Obstacle> {
     refuse_except(context, |name| REMOVABLE.iter().any(|option| option.as_bytes() == name))
+}
+
+/// Like [`refuse`], for a plan that calls [`remove_two_node`].
+///
+/// `wait_for_all: 0` only undoes what `two_node` implies, and goes with it. Any other value would
+/// stay in force in the running daemons (corosync.md 5.7).
+pub(crate) fn refuse_all_but_two_node(context: PlanContext<'_>) -> Result<(), Obstacle> {
+    let baseline = context.baseline;
+    let is_override = baseline.config.quorum.two_node && !waits_for_all(&baseline.document);
+    refuse_except(context, |name| name == b"two_node" || name == b"wait_for_all" && is_override)
+}
+
+/// Adds a stage that removes `two_node`, if it is set. Returns the words that say so at the end of
+/// the plan's summary.
+pub(crate) fn remove_two_node(builder: &mut PlanBuilder<'_>) -> Result<&'static str, Obstacle> {
+    let words = if builder.config().quorum.two_node {
+        "; this removes `two_node`, so quorum then needs a majority of the votes"
+    } else {
+        ""
+    };
+    remove(builder)?;
+    Ok(words)
 }
 
 fn refuse_except(
@@ -93,10 +115,15 @@ fn refuse_loss_of_quorum(builder: &PlanBuilder<'_>, options: &str) -> Result<(),
     votes.retain(|id, _| running.contains_key(id));
     let present = expected(&votes);
     if !is_quorate(present, listed) {
+        let advice = if builder.context().baseline.stopped().next().is_some() {
+            "start corosync on the node that is to leave, or declare it dead if it is lost"
+        } else {
+            "run `pvecm delnode` for the node that is not running, and the operator joins it as a \
+             new node"
+        };
         let message = format!(
             "without {options}, the running nodes would have only {present} of {listed} votes; \
-             run `pvecm delnode` for the node that is not running, and the operator joins it as \
-             a new node"
+             {advice}"
         );
         return Obstacle::stop(Blocker::QuorumOptionsNotSupported, message);
     }

@@ -131,7 +131,7 @@ fn totem() -> Vec<Case> {
             (w.desired.totem.cipher, w.desired.totem.hash) = (Some(Cipher::None), Some(Hash::None));
         }),
         blocked(Blocker::QuorumOptionsNotSupported, World::running(2, &[0]), |w| {
-            w.update(|w| w.with_options("two_node: 1"));
+            w.update(|w| w.with_options("last_man_standing: 1"));
             w.desired.totem.link_mode = Some(LinkMode::Active);
         })
         .fix("Remove other options", |w| w.write_by_hand(&World::running(2, &[0]).document())),
