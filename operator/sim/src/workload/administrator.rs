@@ -261,6 +261,7 @@ impl World {
             self.kill_corosync(at);
             self.end_pmxcfs(at);
             self.hosts[at].db = crate::model::Db::default();
+            self.checks.lost_database.insert(at);
             self.start_pmxcfs(at);
             let _refused = self.start_corosync(at);
         }
