@@ -142,6 +142,8 @@ fn an_old_disk_boots(lab: &Lab, n1: &Host<'_>) -> Result<()> {
         ensure!(!status.contains("authkey") && !status.contains("host enrol"), "{status}");
         expect_on(node, "repair --yes --timeout 30s", 1, &["old system disk"])?;
     }
+    let voters = lab.host("w1")?.sh("corosync-qnetd-tool -l | grep -c 'Node ID'")?;
+    ensure!(voters.trim() == "2", "the witness has accepted the old disk");
     n1.sh(&format!("corosync-quorumtool -s | grep 'Quorate: *No'; {NO_GUEST_HAS_RUN}"))?;
     refuses(n1, "ssh -o BatchMode=yes -o StrictHostKeyChecking=no n2 true", "Permission denied")?;
     ensure!(footprint(lab, &others)? == before, "a file of corosync has changed");

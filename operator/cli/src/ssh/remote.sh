@@ -216,6 +216,18 @@ qnetd_clients() {
     reply clients "$(printf '%s\n' "$output" | grep 'Node ID' | xargs)"
 }
 
+# Names the clusters for which the CA of corosync-qnetd has signed a certificate.
+qnetd_signed() {
+    names=$(find /etc/corosync/qnetd/nssdb -name 'cluster-*.crt' -printf '%f\n' 2>/dev/null || true)
+    reply clusters "$(printf '%s\n' "$names" | sed 's/^cluster-//; s/\.crt$//' | xargs)"
+}
+
+# Sets that CA aside. The agent or `qnetd_certificates` creates a new one, and starts the daemon again.
+qnetd_retire() {
+    quietly mv --backup=numbered -T /etc/corosync/qnetd/nssdb /etc/corosync/qnetd/nssdb.old
+    quietly systemctl stop corosync-qnetd
+}
+
 # Starts corosync-qnetd, and creates a key and a certificate for the cluster $1. The key does not stay here.
 qnetd_certificates() {
     store=/etc/corosync/qnetd/nssdb
@@ -252,6 +264,8 @@ serve() {
         enrol) enrol "$first" "$second" ;;
         saved-files) reply saved "$(encoded "/var/lib/pvecm-agent/host-files/$first.json")" ;;
         offer-files) offer_files "$first" "$second" ;;
+        qnetd-signed) qnetd_signed ;;
+        qnetd-retire) qnetd_retire ;;
         qnetd-clients) qnetd_clients "$first" ;;
         qnetd-certificates) qnetd_certificates "$first" ;;
         allow-host-edits) output=$(pvecm-agent host-edits allow 2>&1) || fail "$output" ;;

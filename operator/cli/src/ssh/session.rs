@@ -139,6 +139,18 @@ impl Session {
             .collect())
     }
 
+    /// The names of the clusters for which this host's QNetd has signed a certificate.
+    pub async fn qnetd_signed(&mut self) -> Result<Vec<String>, SshError> {
+        let reply = self.request("list the certificates of QNetd", "qnetd-signed", &[]).await?;
+        let names = reply.get("clusters").unwrap_or_default();
+        Ok(names.split_whitespace().map(str::to_owned).collect())
+    }
+
+    /// Sets the CA of this host's QNetd aside, which makes all of its certificates worthless.
+    pub async fn retire_qnetd_authority(&mut self) -> Result<(), SshError> {
+        self.request("set the CA of QNetd aside", "qnetd-retire", &[]).await.map(drop)
+    }
+
     /// Copies a package to a temporary directory.
     pub async fn upload(&mut self, package: &[u8]) -> Result<Upload, SshError> {
         let request = format!("upload {}", package.len());

@@ -66,9 +66,11 @@ impl Command {
                 let enrolment = enrol.read(connection)?;
                 let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
                 warn_of_odd_nodes(&editor.cluster().await?, flags)?;
+                let session = witness.log_in(connection).await?;
                 (
                     flags,
-                    Box::pin(witness.set_up(enrolment, &editor, &flags.apply, connection)).await?,
+                    Box::pin(witness.set_up(session, enrolment, &editor, &flags.apply, connection))
+                        .await?,
                 )
             }
             Self::Remove(flags) => (flags, Device::of_type(DeviceType::None)),
@@ -82,9 +84,10 @@ impl Command {
 }
 
 impl Witness {
-    /// Returns the spec's entry for the QDevice.
+    /// Returns the spec's entry for the QDevice. `session` comes from [`Self::log_in`].
     pub async fn set_up(
         &self,
+        mut session: Option<Session>,
         enrolment: Enrolment,
         editor: &Editor,
         flags: &ApplyFlags,
@@ -94,7 +97,6 @@ impl Witness {
         let snapshot = editor.snapshot().await?;
         let networks: Vec<IpNet> =
             snapshot.observed().hosts.values().filter_map(name_address).collect();
-        let mut session = self.log_in(connection).await?;
         if let Some(session) = &mut session {
             let address = address.map_or_else(|| address_for_nodes(&session.facts, &networks), Ok);
             let address = address.map_err(|hindrance| refusal(&[hindrance]))?;
@@ -115,7 +117,7 @@ impl Witness {
     }
 
     /// A host that is connected needs no login.
-    async fn log_in(&self, connection: &Connection) -> anyhow::Result<Option<Session>> {
+    pub async fn log_in(&self, connection: &Connection) -> anyhow::Result<Option<Session>> {
         let inventory = Inventory::read(connection).await?;
         let enrolled =
             self.host.bare_name().and_then(|name| live::named_host(&inventory.hosts, name));

@@ -61,6 +61,11 @@ impl LostCluster {
         self.config.cluster_name.as_str().to_ascii_lowercase()
     }
 
+    /// Its name in corosync.conf.
+    pub fn corosync_name(&self) -> &str {
+        self.config.cluster_name.as_str()
+    }
+
     /// The login at a node's old management address.
     pub fn address(&self, node: &str) -> Option<Destination> {
         Destination::root_at(self.addresses.get(node)?).ok()

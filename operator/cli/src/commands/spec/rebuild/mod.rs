@@ -4,6 +4,7 @@
 //! hosts, and the command can be run again.
 
 mod lost;
+mod old_votes;
 
 use anyhow::Context as _;
 use kube::{Api, ResourceExt as _};
@@ -160,7 +161,10 @@ async fn add_qdevice(
     }
     output::note(format!("The cluster works. Its QDevice at {} follows.", witness.host));
     let enrolment = args.enrol.read(connection)?;
-    let mut device = Box::pin(witness.set_up(enrolment, editor, &args.apply, connection)).await?;
+    let mut session = witness.log_in(connection).await?;
+    old_votes::end(session.as_mut(), lost.corosync_name(), &args.apply).await?;
+    let mut device =
+        Box::pin(witness.set_up(session, enrolment, editor, &args.apply, connection)).await?;
     if lost.has_lms() {
         device.algorithm = Some(DeviceAlgorithm::LMS);
     }
