@@ -43,7 +43,7 @@ fn every_inline_command_uses_existing_subcommands_and_flags() {
 #[test]
 fn every_documented_edit_with_kubectl_survives_a_sync_by_flux() {
     let edits = ["edit pvehost ", "patch pvehost ", "patch pvecluster ", "annotate pvecluster "];
-    let flag = format!("--field-manager={}", crate::field_owner::FIELD_MANAGER);
+    let flag = format!("--field-manager={}", crate::connection::field_owner::FIELD_MANAGER);
     let (mut faults, mut seen) = (Vec::new(), 0);
     for (page, text) in pages() {
         for command in text.split(['`', '\n']) {

@@ -4,33 +4,18 @@
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
 mod cli;
-mod command_line;
 mod commands;
-mod completion;
 mod connection;
 mod dialogue;
 #[cfg(test)]
 mod docs_test;
-mod duration;
-mod embedded;
-mod enrolment;
 mod exit;
-mod failure;
 #[cfg(test)]
 mod fake;
-mod field_owner;
-mod help;
 mod input;
-mod interruption;
-mod node_server;
-mod object_name;
 mod output;
-mod program;
 mod provision;
-mod render;
 mod source;
-mod ssh;
-mod terms;
 mod ui;
 
 use std::ffi::OsString;
@@ -40,8 +25,11 @@ use clap::error::ContextKind;
 use clap::{CommandFactory as _, FromArgMatches as _};
 use pvecm_core::reason::Program;
 
-pub use crate::embedded::{check_status, edit_spec};
+pub use crate::cli::embedded::{check_status, edit_spec};
+use crate::cli::help;
+use crate::connection::completion;
 pub use crate::exit::{MonitoringState, Verdict};
+use crate::output::program;
 
 /// Runs the command that the program's arguments name.
 #[must_use]

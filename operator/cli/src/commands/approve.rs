@@ -9,14 +9,14 @@ use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveChange, PveCluster};
 
 use super::history;
-use crate::connection::Connection;
+use crate::connection::{Connection, completion};
 use crate::dialogue::approval::{Approval, approve_change};
 use crate::dialogue::user;
 use crate::exit::{Verdict, refuse};
-use crate::output::{Text, say};
-use crate::render::affected;
+use crate::input::object_name;
+use crate::output::render::affected;
+use crate::output::{self, Text, say};
 use crate::source::live;
-use crate::{completion, object_name, output};
 
 /// The arguments of `approve`.
 #[derive(Debug, clap::Args)]

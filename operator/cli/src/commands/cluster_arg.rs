@@ -2,7 +2,8 @@
 
 use pvecm_crds::PveCluster;
 
-use crate::{completion, object_name};
+use crate::connection::completion;
+use crate::input::object_name;
 
 /// The optional argument that names a cluster. `--in` works too, because a command whose arguments
 /// are something else has only that flag.

@@ -12,8 +12,8 @@ use super::cluster_arg::ClusterArg;
 use super::status::health::{is_symptom, stale};
 use crate::connection::{Connection, online};
 use crate::exit::{Verdict, refuse};
+use crate::output::render::{absence, problems};
 use crate::output::{Format, Text, Tone, print};
-use crate::render::{absence, problems};
 use crate::source::{live, liveness};
 
 /// The arguments of `explain`.

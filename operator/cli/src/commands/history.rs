@@ -10,14 +10,14 @@ use pvecm_crds::change::Outcome;
 use pvecm_crds::{PveChange, PveCluster};
 
 use crate::commands::cluster_arg::ClusterArg;
-use crate::connection::Connection;
+use crate::connection::{Connection, completion};
 use crate::dialogue::approval::APPROVED_BY;
 use crate::exit::Verdict;
-use crate::output::{Listing, Text, Tone, age, print_listing, select_columns};
-use crate::render::affected;
-use crate::render::diff::unified;
+use crate::input::object_name;
+use crate::output::render::affected;
+use crate::output::render::diff::unified;
+use crate::output::{Listing, Text, Tone, age, print_listing, select_columns, terms};
 use crate::source::live;
-use crate::{completion, object_name, terms};
 
 const CLUSTER_HELP: &str = "The PveCluster [default: the only one in the namespace], or the name or \
     number of a change to show in full";

@@ -12,12 +12,12 @@ use pvecm_crds::decode::Decoded;
 use pvecm_crds::{PveCluster, PveHost};
 use serde::Serialize;
 
-use crate::connection::Connection;
+use crate::connection::{Connection, completion};
 use crate::exit::Verdict;
+use crate::input::object_name;
 use crate::output::{Format, Text, Tone, print};
 use crate::source::live::{self, is_connected};
 use crate::source::liveness;
-use crate::{completion, object_name};
 
 /// The arguments of `merge-check`.
 #[derive(Debug, clap::Args)]

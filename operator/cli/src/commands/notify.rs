@@ -13,10 +13,10 @@ use serde_json::json;
 
 use super::cluster_arg::ClusterArg;
 use crate::connection::Connection;
+use crate::connection::field_owner::own_patch;
 use crate::dialogue::wait;
-use crate::duration;
 use crate::exit::{Verdict, refuse};
-use crate::field_owner::own_patch;
+use crate::input::duration;
 use crate::output::say;
 use crate::source::live::{self, ClusterSnapshot};
 

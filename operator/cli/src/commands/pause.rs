@@ -7,8 +7,8 @@ use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
 use crate::connection::Connection;
+use crate::connection::field_owner::{FIELD_MANAGER, owner};
 use crate::exit::{Verdict, refuse};
-use crate::field_owner::{FIELD_MANAGER, owner};
 use crate::output::say;
 use crate::source::live;
 

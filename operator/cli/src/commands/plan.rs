@@ -5,9 +5,9 @@ use crate::connection::{Connection, online};
 use crate::dialogue::preview::Target;
 use crate::exit::Verdict;
 use crate::input::{Input, Manifests};
+use crate::output::render::plan_output::PlanOutput;
+use crate::output::render::plan_text::render;
 use crate::output::{Format, print};
-use crate::render::plan_output::PlanOutput;
-use crate::render::plan_text::render;
 use crate::source::plan::of_cluster;
 use crate::source::{files, live, liveness};
 
@@ -45,7 +45,7 @@ pub struct Args {
 
 /// Prints the plan. The exit code is 1 if the plan is blocked.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    crate::terms::set_verbose(args.verbose);
+    crate::output::terms::set_verbose(args.verbose);
     let answer = match (args.cluster.name(), &args.file) {
         (name, None) => of_cluster(&online(async {
             let (client, namespace) = connection.connect().await?;

@@ -18,14 +18,15 @@ use pvecm_crds::{PveChange, PveHost, convert};
 
 use super::approve;
 use crate::commands::host::absence::{self, POWER_OFF, Statement};
-use crate::connection::Connection;
+use crate::connection::{Connection, completion};
 use crate::dialogue::approval;
 use crate::dialogue::follower::Follower;
 use crate::dialogue::user::{self, Detail};
 use crate::exit::{Verdict, refuse};
+use crate::input::duration;
+use crate::output;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
-use crate::{completion, duration, output};
 
 /// The arguments of `recover`.
 #[derive(Debug, Clone, clap::Args)]

@@ -16,7 +16,7 @@ use self::bundle::{Bundle, Log};
 use super::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::exit::Verdict;
-use crate::failure::{describe, describe_chain};
+use crate::exit::failure::{describe, describe_chain};
 use crate::output::say;
 use crate::source::live;
 

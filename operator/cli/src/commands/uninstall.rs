@@ -15,9 +15,9 @@ use crate::connection::Connection;
 use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::{user, wait};
 use crate::exit::{Verdict, refuse};
+use crate::output::{self, interruption};
 use crate::provision::{Failures, Inventory, progress};
 use crate::source::live;
-use crate::{interruption, output};
 
 const DELETED_WITHIN: Duration = Duration::from_secs(60);
 

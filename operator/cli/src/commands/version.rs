@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
-use crate::failure::describe;
+use crate::exit::failure::describe;
 use crate::output::{self, Format, Text};
 use crate::source::{live, liveness};
 

@@ -18,7 +18,7 @@ use pvecm_crds::PveCluster;
 use tower::{BoxError, ServiceBuilder, service_fn};
 
 use super::login::Login;
-use crate::failure::RequestError;
+use crate::exit::failure::RequestError;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 const SOCKS_PORT: u16 = 1080;

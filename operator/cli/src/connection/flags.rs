@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use kube::Client;
 
-use crate::duration;
-use crate::input::Input;
+use crate::input::{Input, duration};
 
 /// The flags that select the API server, the namespace and the user.
 #[derive(Debug, Clone, Default, clap::Args)]

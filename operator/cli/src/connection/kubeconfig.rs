@@ -8,7 +8,7 @@ use kube::Config;
 use kube::config::{AuthInfo, Kubeconfig};
 
 use super::flags::Connection;
-use crate::failure::SERVER_SETTINGS;
+use crate::exit::failure::SERVER_SETTINGS;
 use crate::input::Input;
 
 /// The settings of the selected context.

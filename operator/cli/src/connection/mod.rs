@@ -1,9 +1,12 @@
 //! Connects to the API server that kubectl would connect to, with the same credentials.
 
 mod client;
+pub mod completion;
+pub mod field_owner;
 mod flags;
 mod kubeconfig;
 mod login;
+pub mod node_server;
 mod proxy;
 
 use std::time::Duration;
@@ -37,7 +40,7 @@ impl Connection {
         let kubeconfig::Selected { mut config, proxy_url } = kubeconfig::select(self)?;
         let namespace = config.default_namespace.clone();
         if self.namespace.is_none() {
-            crate::terms::set_default_namespace(&namespace);
+            crate::output::terms::set_default_namespace(&namespace);
         }
         let proxy = proxy::choose(&config.cluster_url, proxy_url.as_deref(), |name| {
             std::env::var(name).ok()

@@ -7,7 +7,7 @@ use pvecm_crds::PveChange;
 use pvecm_crds::change::{Outcome, Risk};
 use serde_json::{Value, json};
 
-use crate::field_owner::FIELD_MANAGER;
+use crate::connection::field_owner::FIELD_MANAGER;
 
 /// The annotation with the login that has approved a change. The approver writes it, so it is no proof.
 pub const APPROVED_BY: &str = "pvecm.io/approved-by";

@@ -7,7 +7,7 @@ use pvecm_core::change::{Action, ConfText, HostEdit, Stage};
 use pvecm_core::ids::ConfigVersion;
 use pvecm_core::reason::Remark;
 
-use crate::render::plan_output::{PlanOutput, PlanView};
+use crate::output::render::plan_output::{PlanOutput, PlanView};
 
 /// The accepted changes that have not been approved yet.
 #[derive(Debug, Default)]

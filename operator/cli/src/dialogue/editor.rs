@@ -16,11 +16,11 @@ use super::ownership::foreign_managers;
 use super::preview::{Target, has_foreign_pause};
 use super::proposal::{EDITED, propose_edit, store};
 use crate::connection::Connection;
+use crate::connection::field_owner::LAST_APPLIED;
 use crate::exit::{Verdict, refuse};
-use crate::field_owner::LAST_APPLIED;
 use crate::input::{Object, Validator};
+use crate::output::render::diff::unified;
 use crate::output::{self, Text};
-use crate::render::diff::unified;
 use crate::source::live::{self, ClusterSnapshot};
 
 /// Another command may write the spec between the read and the write.

@@ -7,7 +7,8 @@ use pvecm_crds::host::AfterRemoval;
 use pvecm_crds::{PveCluster, PveClusterSpec, PveHostSpec};
 
 use super::user::Detail;
-use crate::{completion, duration, object_name};
+use crate::connection::completion;
+use crate::input::{duration, object_name};
 
 /// What has made an edit. That decides how its plan is shown, and whether a blocked one is stored.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{approval, user};
 use crate::exit::Refusal;
-use crate::failure::{describe, is_denied, is_outage};
+use crate::exit::failure::{describe, is_denied, is_outage};
 use crate::output;
 use crate::source::live::{self, ClusterSnapshot};
 

@@ -11,7 +11,7 @@ use pvecm_crds::host::PveHostStatus;
 use serde_json::json;
 
 use super::wait;
-use crate::field_owner::{own_patch, owner};
+use crate::connection::field_owner::{own_patch, owner};
 use crate::source::live::{self, ClusterSnapshot};
 
 /// The value of `spec.measure` that each host is to answer.

@@ -11,7 +11,7 @@ use kube::{Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
-use crate::field_owner::FIELD_MANAGER;
+use crate::connection::field_owner::FIELD_MANAGER;
 
 /// The manager of `kubectl apply --server-side`, which therefore has no conflict with the plugin.
 pub(super) const MANAGER: &str = "kubectl";

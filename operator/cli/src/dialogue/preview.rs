@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use super::flags::HostFields;
 use super::rehearsal;
 use crate::connection::Connection;
-use crate::failure;
-use crate::field_owner::FIELD_MANAGER;
+use crate::connection::field_owner::FIELD_MANAGER;
+use crate::exit::failure;
 use crate::input::Object;
-use crate::render::plan_output::PlanOutput;
+use crate::output::render::plan_output::PlanOutput;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
 

@@ -17,11 +17,9 @@ use super::user::{self, Detail};
 use super::write::write_spec;
 use crate::exit::{Verdict, refuse};
 use crate::input::Object;
-use crate::interruption;
-use crate::output::{self, Text};
-use crate::render::diff::unified;
+use crate::output::render::diff::unified;
+use crate::output::{self, Text, interruption, terms};
 use crate::source::liveness;
-use crate::terms;
 
 /// The annotation with the generation that a command wrote last. A file that lacks it is older.
 pub const EDITED: &str = "pvecm.io/edited-generation";

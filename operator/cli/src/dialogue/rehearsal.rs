@@ -9,7 +9,7 @@ use pvecm_crds::host::{EditIntent, PveHostStatus};
 use serde_json::{Value, json};
 
 use super::measure::{self, Requests};
-use crate::field_owner::own_patch;
+use crate::connection::field_owner::own_patch;
 use crate::output;
 use crate::source::live::ClusterSnapshot;
 

@@ -15,12 +15,11 @@ use super::follower::Follower;
 use super::preview::Target;
 use super::user::{self, Detail};
 use crate::exit::Verdict;
-use crate::output::{self, Text, Tone, label};
-use crate::render::plan_output::PlanOutput;
-use crate::render::{affected, problems};
+use crate::output::render::plan_output::PlanOutput;
+use crate::output::render::{affected, problems};
+use crate::output::{self, Text, Tone, label, terms};
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
-use crate::terms;
 
 /// Hosts report a change at different moments, so a cluster can be Stalled briefly between two.
 const STALL_GRACE: Duration = Duration::from_secs(5);

@@ -8,10 +8,10 @@ use pvecm_core::reason::{Cause, Cure};
 use super::flags::Style;
 use super::preview::Preview;
 use super::user::{self, Detail};
+use crate::output::render::affected::{link_in, shared_networks};
+use crate::output::render::cures::{Advice, advice};
+use crate::output::render::plan_text;
 use crate::output::{Text, Tone, label};
-use crate::render::affected::{link_in, shared_networks};
-use crate::render::cures::{Advice, advice};
-use crate::render::plan_text;
 use crate::source::live::{allows_edits, node_name};
 
 /// Whether the edit would stall the cluster until another edit. A cluster that is stalled for the same
@@ -43,7 +43,8 @@ fn blocked(preview: &Preview) -> Detail {
     };
     text.verdict(&answer.cluster, Tone::Bad, plan_text::blocked(answer));
     text.facts(&[("Cause", cause.clone())]);
-    let allowing = allow_edits(preview).map(|command| crate::terms::readers_command(&command));
+    let allowing =
+        allow_edits(preview).map(|command| crate::output::terms::readers_command(&command));
     let after_allowing = |command: Option<String>| {
         let steps: Vec<_> = allowing.iter().cloned().chain(command).collect();
         (!steps.is_empty()).then(|| steps.join(" && "))

@@ -72,7 +72,7 @@ async fn run_on(
     settle(user::serve(ask, Box::pin(propose_file(&target, args.clone()))).await).unwrap()
 }
 
-async fn plan_of(change: Value) -> crate::render::plan_output::PlanOutput {
+async fn plan_of(change: Value) -> crate::output::render::plan_output::PlanOutput {
     let snapshot = live::snapshot(&fake::client(&waiting(change)), "pve", "prod").await.unwrap();
     plan::of_cluster(&snapshot).unwrap()
 }

@@ -7,9 +7,9 @@ use std::rc::Rc;
 use anyhow::Context as _;
 
 use crate::exit::refuse;
+use crate::output::render::plan_output::PlanOutput;
+use crate::output::render::{plan_text, short_plan};
 use crate::output::{self, Text};
-use crate::render::plan_output::PlanOutput;
-use crate::render::{plan_text, short_plan};
 
 pub const YES: &str = "Yes";
 
@@ -107,7 +107,7 @@ pub trait User {
 
     /// The command that is running, quoted for a shell.
     fn command(&self) -> String {
-        crate::command_line::typed()
+        output::command_line::typed()
     }
 
     fn show_plan(&self, plan: ShownPlan) -> anyhow::Result<()> {

@@ -10,8 +10,9 @@ use super::earlier::{EARLIER, Earlier};
 use super::ownership::{self, MANAGER};
 use super::preview::{Preview, Target};
 use super::wait;
-use crate::field_owner::LAST_APPLIED;
-use crate::{failure, output};
+use crate::connection::field_owner::LAST_APPLIED;
+use crate::exit::failure;
+use crate::output;
 
 /// The manager under which `kubectl apply` writes its annotation.
 const CLIENT_SIDE_MANAGER: &str = "kubectl-client-side-apply";

@@ -4,7 +4,9 @@
 //! `-` as standard input. [`manifest`] reads Kubernetes objects as kubectl does, and validates them
 //! as the API server does.
 
+pub mod duration;
 pub mod manifest;
+pub mod object_name;
 mod scalar;
 mod schema;
 mod validate;

@@ -1,7 +1,12 @@
 //! Prints results: as text for humans, or as JSON or YAML for programs.
 
+pub mod command_line;
 pub mod escape;
+pub mod interruption;
+pub mod program;
+pub mod render;
 mod stream;
+pub mod terms;
 mod text;
 
 use anyhow::Result;

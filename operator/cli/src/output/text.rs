@@ -11,7 +11,7 @@ use textwrap::core::{Word, display_width};
 use textwrap::{Options, WordSeparator, WordSplitter};
 
 use super::escape;
-use crate::terms;
+use crate::output::terms;
 
 /// The width at which lines wrap.
 pub const WIDTH: usize = 100;

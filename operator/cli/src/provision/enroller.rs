@@ -13,12 +13,13 @@ use pvecm_crds::host::Role;
 use super::firewall::{self, Rule};
 use super::identity::{Identity, identify};
 use super::{Failures, HostError, Inventory, Package, progress, remark, spare_package};
+use crate::connection::node_server;
 use crate::dialogue::wait;
-use crate::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
 use crate::exit::refuse;
+use crate::output::interruption;
+use crate::provision::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
+use crate::provision::ssh::{Reach, Session};
 use crate::source::live::{allows_edits, is_connected};
-use crate::ssh::{Reach, Session};
-use crate::{interruption, node_server};
 
 /// Three heartbeats of the default period, and the time in which the operator notices.
 const HEARTBEAT_EXPIRES_WITHIN: Duration = Duration::from_secs(110);

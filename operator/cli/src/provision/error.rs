@@ -2,8 +2,8 @@
 
 use pvecm_core::ids::{HostName, IdError};
 
-use crate::failure::describe;
-use crate::ssh::SshError;
+use crate::exit::failure::describe;
+use crate::provision::ssh::SshError;
 
 /// A failure that concerns one host.
 #[derive(Debug, thiserror::Error)]

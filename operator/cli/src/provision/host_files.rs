@@ -7,7 +7,7 @@ use super::{HostError, Package, progress};
 use crate::dialogue::user;
 use crate::exit::refuse;
 use crate::output::{self, Text};
-use crate::ssh::{Prompt, Session, SshError};
+use crate::provision::ssh::{Prompt, Session, SshError};
 
 /// Tells the agent that there is no user to ask.
 const NO_REPLY: &str = "-";

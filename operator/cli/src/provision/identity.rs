@@ -6,8 +6,8 @@ use pvecm_crds::PveHost;
 use pvecm_crds::host::AbsenceKind;
 
 use super::HostError;
+use crate::provision::ssh::Facts;
 use crate::source::live::is_connected;
-use crate::ssh::Facts;
 
 /// The `PveHost` of a machine.
 #[derive(Debug)]

@@ -4,12 +4,14 @@
 //! so a command that failed or was interrupted can simply be run again.
 
 mod enroller;
+pub mod enrolment;
 mod error;
 pub mod firewall;
 pub mod host_files;
 pub mod identity;
 mod package;
 pub mod spare_package;
+pub mod ssh;
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -30,8 +32,8 @@ use crate::connection::Connection;
 use crate::dialogue::wait;
 use crate::exit::refuse;
 use crate::output::{self, note};
+use crate::provision::ssh::{Destination, Session};
 use crate::source::{live, liveness};
-use crate::ssh::{Destination, Session};
 
 /// Covers the change of leader after a restart of the operator.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(20);

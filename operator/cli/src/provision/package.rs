@@ -6,7 +6,7 @@ use anyhow::ensure;
 
 use super::HostError;
 use crate::input::Input;
-use crate::ssh::{Installed, Session, Upload};
+use crate::provision::ssh::{Installed, Session, Upload};
 
 /// Where the standalone server keeps the package.
 const DEFAULT_PATH: &str = "/usr/share/pvecm-server/pvecm-agent.deb";

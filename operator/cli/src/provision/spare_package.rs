@@ -7,7 +7,7 @@ use tokio::process::Command;
 
 use super::{progress, remark};
 use crate::output::note;
-use crate::ssh::{Facts, Session};
+use crate::provision::ssh::{Facts, Session};
 
 /// Prints the package that is installed on this machine.
 const REPACK: &str = "/usr/lib/pvecm-server/repack";

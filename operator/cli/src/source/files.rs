@@ -31,7 +31,7 @@ use pvecm_crds::{PveCluster, PveHost, convert};
 
 use super::plan::of_spec;
 use crate::input::{Input, Invalid, Manifests};
-use crate::render::plan_output::PlanOutput;
+use crate::output::render::plan_output::PlanOutput;
 
 /// The files to plan from.
 #[derive(Debug, Clone, Copy)]
@@ -358,7 +358,7 @@ mod tests {
 
     use super::*;
     use crate::fake;
-    use crate::render::plan_text::render;
+    use crate::output::render::plan_text::render;
 
     const CONF: &str = "\
 totem {

@@ -14,7 +14,7 @@ use pvecm_crds::decode::Decoded;
 use pvecm_crds::{LEADER_LEASE, PveCluster};
 
 use super::live::{self, ClusterSnapshot};
-use crate::failure::describe;
+use crate::exit::failure::describe;
 use crate::output::{Format, age, note, say};
 
 /// The warning to print first if no operator is running. It gives the age of the status.

@@ -22,8 +22,8 @@ use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster, convert};
 
 use super::live::{ClusterSnapshot, released};
-use crate::render::affected::RunningGuests;
-use crate::render::plan_output::{PAUSE, PlanOutput, PlanSource, PlanView, RemainingWork};
+use crate::output::render::affected::RunningGuests;
+use crate::output::render::plan_output::{PAUSE, PlanOutput, PlanSource, PlanView, RemainingWork};
 
 /// The plan that starts with the unfinished `PveChange`, or a new plan if there is none.
 pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
@@ -282,7 +282,7 @@ mod tests {
 
     use super::*;
     use crate::fake;
-    use crate::render::plan_text::render;
+    use crate::output::render::plan_text::render;
 
     fn snapshot(cluster: Value, changes: Vec<Value>) -> ClusterSnapshot {
         let change = |change| serde_json::from_value(change).unwrap();

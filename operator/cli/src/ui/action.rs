@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::command_line::quoted;
+use crate::output::command_line::quoted;
 
 const FIELDS: [&str; 9] =
     ["at", "because", "code", "ha", "interface", "network", "node", "offer", "shared"];
@@ -196,7 +196,7 @@ impl Action {
             | Kind::Decline => vec![in_cluster],
         };
         let arguments: Vec<_> = arguments.into_iter().flatten().collect();
-        let (program, command) = (crate::program::current(), self.kind.command());
+        let (program, command) = (crate::output::program::current(), self.kind.command());
         let edit = value("offer")
             .map(|id| format!(" # repairs.restoreGuests: [{id}]"))
             .unwrap_or_default();

@@ -7,7 +7,7 @@ use pvecm_crds::change::Outcome;
 use super::page::ClusterId;
 use super::source::forbidden;
 use crate::dialogue::approval::{Approval, approve_change};
-use crate::failure::describe;
+use crate::exit::failure::describe;
 use crate::source::live;
 
 /// The reason why a change was not approved.

@@ -7,7 +7,7 @@ use super::page::{BadAddress, Page, View, parameter};
 use super::run::Input;
 use super::source::Source;
 use crate::dialogue::user;
-use crate::failure::describe;
+use crate::exit::failure::describe;
 
 /// Why a form has had no effect.
 #[derive(Debug, thiserror::Error)]

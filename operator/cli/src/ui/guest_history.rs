@@ -10,8 +10,8 @@ use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::{ApplyFlags, Style};
 use crate::dialogue::{measure, user};
 use crate::exit::{Verdict, refuse};
+use crate::output::render::problems::{clock, now};
 use crate::output::{self, Text};
-use crate::render::problems::{clock, now};
 use crate::source::live::{ClusterSnapshot, node_name};
 
 /// The changes in one node's history, the newest first.

@@ -17,7 +17,7 @@ use super::manual::{File, Manual};
 use super::page::{BadAddress, ClusterId, Page, View};
 use super::source::{Content, Source};
 use super::{updates, view};
-use crate::failure::describe;
+use crate::exit::failure::describe;
 
 /// The name, media type and content of each static file.
 const ASSETS: [(&str, &str, &str); 3] = [

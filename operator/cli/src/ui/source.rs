@@ -13,7 +13,7 @@ use super::page::{ClusterId, Page, View};
 use super::run::Transcript;
 use super::visitor::Visitor;
 use crate::connection::Connection;
-use crate::failure::describe;
+use crate::exit::failure::describe;
 use crate::input::Input;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::liveness;

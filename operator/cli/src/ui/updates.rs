@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use super::page::Page;
 use super::source::Source;
 use super::view;
-use crate::failure::describe;
-use crate::failure::is_denied;
+use crate::exit::failure::describe;
+use crate::exit::failure::is_denied;
 
 const MIN_PAUSE: Duration = Duration::from_secs(1);
 /// The script reports an outage after 15 s without an event.

@@ -4,6 +4,7 @@
 
 mod cycles;
 mod module;
+mod style;
 mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use module::Module;
+use style::Forms;
 use tree::{Dependency, ModuleTree, name};
 
 /// The directories of the crates that users run or link.
@@ -124,12 +126,14 @@ fn assert_none(problem: &str, findings: impl IntoIterator<Item = String>) {
 /// has all rules that need them. Each has a thread, so that a broken rule does not hide the others.
 #[test]
 fn the_sources_follow_the_rules() {
-    let rules: [fn(); 9] = [
+    let rules: [fn(); 11] = [
         modules_have_no_import_cycles,
         the_layers_of_the_agent_depend_one_way,
         a_guard_uses_no_planner,
         the_core_has_few_parts_with_distinct_names,
         the_architecture_page_shows_the_parts_of_the_core_from_the_bottom_up,
+        the_plugin_has_ten_parts_at_most_which_the_architecture_page_shows,
+        the_plugin_indexes_no_spec,
         one_module_of_the_agent_writes_corosync_conf,
         the_stored_type_of_a_stage_is_read_in_one_place,
         the_core_has_no_io_clock_or_randomness,
@@ -199,18 +203,67 @@ fn the_core_has_few_parts_with_distinct_names() {
     }
 }
 
-fn the_architecture_page_shows_the_parts_of_the_core_from_the_bottom_up() {
+/// Checks that a section's first table has these parts of a crate, and that each uses only those before it.
+fn assert_shown_from_the_bottom_up(heading: &str, directory: &str) -> Vec<String> {
     let page = std::fs::read_to_string(workspace().join("operator/docs/architecture.md")).unwrap();
-    let section = page.split("\n## ").find(|section| section.starts_with("The core")).unwrap();
-    let rows = section.lines().filter_map(|line| line.strip_prefix("| `"));
+    let section = page.split("\n## ").find(|section| section.starts_with(heading)).unwrap();
+    let table = section.split("\n\n").find(|block| block.starts_with('|')).unwrap();
+    let rows = table.lines().filter_map(|line| line.strip_prefix("| `"));
     let shown: Vec<_> = rows.filter_map(|row| row.split(['/', '.']).next()).collect();
-    assert_eq!(shown.last(), Some(&"compat"));
-    assert_eq!(parts_of_the_core(), shown[..shown.len() - 1].iter().copied().collect());
+    let tree = &CRATES[directory][0];
+    let parts: BTreeSet<_> =
+        tree.0.keys().filter_map(|path| path.first().map(String::as_str)).collect();
+    assert_eq!(parts, shown.iter().copied().collect());
     let row =
         |path: &[String]| shown.iter().position(|part| path.first().is_some_and(|top| top == part));
-    let all = CRATES["operator/core"][0].dependencies();
-    let upwards = all.iter().filter(|found| row(&found.from) < row(&found.to));
+    let all = tree.dependencies();
+    let upwards =
+        all.iter().filter(|found| !found.from.is_empty() && row(&found.from) < row(&found.to));
     assert_none("a part uses only those listed before it", upwards.map(ToString::to_string));
+    shown.into_iter().map(str::to_owned).collect()
+}
+
+fn the_architecture_page_shows_the_parts_of_the_core_from_the_bottom_up() {
+    let shown = assert_shown_from_the_bottom_up("The core", "operator/core");
+    assert_eq!(shown.last().map(String::as_str), Some("compat"));
+}
+
+fn the_plugin_has_ten_parts_at_most_which_the_architecture_page_shows() {
+    let parts = assert_shown_from_the_bottom_up("The plugin", "operator/cli");
+    assert!(parts.len() <= 10, "put the new module into one of the other parts: {parts:?}");
+}
+
+/// The Rust files below a directory.
+fn rust_files(directory: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(directory).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            files.extend(rust_files(&path));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            files.push(path);
+        }
+    }
+    files
+}
+
+fn files_with_form(files: Vec<PathBuf>, count: impl Fn(Forms) -> usize) -> Vec<String> {
+    assert!(files.len() > 10);
+    let has_form = |path: &PathBuf| count(Forms::of(&std::fs::read_to_string(path).unwrap())) > 0;
+    files.into_iter().filter(has_form).map(|path| path.display().to_string()).collect()
+}
+
+fn the_plugin_indexes_no_spec() {
+    let mut files = rust_files(&workspace().join("operator/cli/src"));
+    files.retain(|path| !path.ends_with("tests.rs") && !path.ends_with("fake.rs"));
+    assert_none("edit the spec through its type", files_with_form(files, |it| it.indexed_specs));
+}
+
+#[test]
+fn one_let_binds_one_value() {
+    let directories = ["crds", "operator", "e2e"];
+    let files = directories.iter().flat_map(|it| rust_files(&workspace().join(it))).collect();
+    assert_none("split `let (a, b) = (x, y);`", files_with_form(files, |it| it.tuple_lets));
 }
 
 /// The source files of a crate whose code outside of tests contains one of these texts.

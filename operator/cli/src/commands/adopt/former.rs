@@ -6,8 +6,8 @@ use pvecm_crds::{PveCluster, PveClusterSpec};
 
 use crate::commands::import::Import;
 use crate::output::note;
+use crate::provision::ssh::{Destination, Enrolled, Facts};
 use crate::provision::{Enroller, Failures, missing_rules};
-use crate::ssh::{Destination, Enrolled, Facts};
 
 const KEPT_SPEC: &str = "/var/lib/pvecm-agent/cluster.json";
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::connection::Connection;
-use crate::failure::SERVER_SETTINGS;
+use crate::exit::failure::SERVER_SETTINGS;
 use crate::output;
 
 /// Prints nothing unless root uses the pvecm-server of this machine, and that serves the page.

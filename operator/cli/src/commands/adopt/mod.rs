@@ -28,16 +28,15 @@ use crate::dialogue::editor::checked;
 use crate::dialogue::flags::Style;
 use crate::dialogue::preview::Target;
 use crate::dialogue::{proposal, user, wait};
-use crate::enrolment::SettingsArgs;
 use crate::exit::Verdict;
 use crate::input::Object;
-use crate::output::{self, Text};
+use crate::output::render::problems::faults;
+use crate::output::{self, Text, terms};
+use crate::provision::enrolment::SettingsArgs;
 use crate::provision::firewall::Rule;
+use crate::provision::ssh::Destination;
 use crate::provision::{Checked, Enroller, Failures, Inventory, PackageArg, missing_rules};
-use crate::render::problems::faults;
 use crate::source::live;
-use crate::ssh::Destination;
-use crate::terms;
 
 /// The first status of a new agent may lack facts that it reports moments later.
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(10);

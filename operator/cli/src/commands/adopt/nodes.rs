@@ -3,8 +3,8 @@
 use pvecm_core::conf::{Config, Node, with_braces_restored};
 use pvecm_core::plan::adopt::read_alone;
 
+use crate::provision::ssh::{Destination, Facts, Session, SshError};
 use crate::provision::{Failures, HostError, progress, remark};
-use crate::ssh::{Destination, Facts, Session, SshError};
 
 /// Why a node keeps its cluster from being adopted.
 #[derive(Debug, thiserror::Error)]

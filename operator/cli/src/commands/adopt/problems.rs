@@ -11,9 +11,9 @@ use pvecm_crds::{PveCluster, PveHost, PveHostSpec};
 
 use crate::dialogue::wait;
 use crate::exit::Verdict;
+use crate::output::render::problems;
 use crate::output::{self, Text, Tone};
 use crate::provision::Inventory;
-use crate::render::problems;
 use crate::source::live;
 
 /// A problem is listed once it has lasted, which takes up to 15 s.

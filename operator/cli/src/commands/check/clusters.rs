@@ -5,7 +5,7 @@ use pvecm_crds::PveCluster;
 use pvecm_crds::problem::Severity;
 
 use super::finding::Finding;
-use crate::render::{problems, verdict};
+use crate::output::render::{problems, verdict};
 
 /// Names the first problem of each cluster. Only a critical one fails the check.
 pub fn health(clusters: &[PveCluster]) -> Finding {

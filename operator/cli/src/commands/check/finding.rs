@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::failure::describe;
+use crate::exit::failure::describe;
 
 /// How a check ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

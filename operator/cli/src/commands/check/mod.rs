@@ -19,7 +19,7 @@ use super::cluster_arg::ClusterArg;
 use super::version;
 use crate::connection::Connection;
 use crate::exit::Verdict;
-use crate::failure::describe;
+use crate::exit::failure::describe;
 use crate::output::{self, Format, Text, Tone};
 use crate::source::{live, liveness};
 
@@ -192,7 +192,7 @@ impl Report {
                 &label,
                 tone,
                 &status,
-                &crate::terms::with_readers_commands(&finding.message),
+                &output::terms::with_readers_commands(&finding.message),
             );
             if let Some(fix) = &finding.fix {
                 text.long_line(format!("{:12}{:9}{fix}", "", "fix:"));

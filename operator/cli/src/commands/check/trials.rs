@@ -10,9 +10,9 @@ use pvecm_crds::{PveCluster, PveHost};
 
 use super::finding::Finding;
 use crate::dialogue::{measure, wait};
-use crate::failure::describe;
-use crate::render::problems::faults;
-use crate::render::verdict;
+use crate::exit::failure::describe;
+use crate::output::render::problems::faults;
+use crate::output::render::verdict;
 use crate::source::live::{self, ClusterSnapshot};
 
 /// A node that is booting is awaited for a minute, and a silent port takes half of one.

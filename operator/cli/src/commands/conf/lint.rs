@@ -75,7 +75,7 @@ pub(super) fn line(before: &str, file: &Input, finding: &Finding) -> Text {
         Effect::Misreads => Tone::Warning,
         Effect::Advice => Tone::Progress,
     };
-    let message = crate::terms::readers_finding(message);
+    let message = output::terms::readers_finding(message);
     let place = line.map_or_else(|| file.to_string(), |line| format!("{file}:{line}"));
     let (before, after) = (format!("{before}{place}: {reader} "), format!(": {message} [{code}]"));
     let mut text = Text::default();

@@ -10,9 +10,9 @@ use pvecm_crds::host::{AbsenceKind, Role};
 use serde_json::{Value, json};
 
 use crate::connection::Connection;
+use crate::connection::field_owner::{own_patch, owner};
 use crate::dialogue::wait;
 use crate::exit::{Verdict, refuse};
-use crate::field_owner::{own_patch, owner};
 use crate::output::{Text, show};
 use crate::source::live::{self, is_connected, node_name};
 

@@ -7,11 +7,13 @@ use jiff::Timestamp;
 
 use crate::connection::Connection;
 use crate::dialogue::user;
-use crate::enrolment::{Enrolment, Form, Request, SettingsArgs, enrol, expiry_notes, hand_over};
 use crate::exit::{Verdict, refuse};
 use crate::output::note;
+use crate::provision::enrolment::{
+    Enrolment, Form, Request, SettingsArgs, enrol, expiry_notes, hand_over,
+};
+use crate::provision::ssh::Destination;
 use crate::provision::{Enroller, Failures, Inventory, PackageArg, missing_rules};
-use crate::ssh::Destination;
 
 /// The arguments of `host enrol`.
 #[derive(Debug, clap::Args)]

@@ -13,11 +13,11 @@ use crate::dialogue::user;
 use crate::exit::Verdict;
 use crate::output::{self, Text};
 use crate::provision::identity::{enrolled_as, machine_id};
+use crate::provision::ssh::{Destination, Enrolled, Installed, Session, Upload};
 use crate::provision::{
     Failures, HostError, Inventory, Package, PackageArg, progress, spare_package,
 };
 use crate::source::live::{is_connected, management_address, own_addresses};
-use crate::ssh::{Destination, Enrolled, Installed, Session, Upload};
 
 /// The arguments of `host upgrade`.
 #[derive(Debug, clap::Args)]

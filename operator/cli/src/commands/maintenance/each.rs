@@ -11,12 +11,11 @@ use super::own_node;
 use super::permission::{Flags, Gate, REMAINING};
 use super::turn::Turn;
 use crate::commands::spec::nodes::host_of;
-use crate::connection::Connection;
+use crate::connection::{Connection, node_server};
 use crate::dialogue::user;
 use crate::exit::{Refusal, refuse};
-use crate::output::{Text, Tone};
-use crate::render::affected::{RunningGuests, guests_on};
-use crate::{node_server, output};
+use crate::output::render::affected::{RunningGuests, guests_on};
+use crate::output::{self, Text, Tone};
 
 /// The arguments of `maintenance each`.
 #[derive(Debug, clap::Args)]

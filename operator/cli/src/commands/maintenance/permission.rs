@@ -14,12 +14,13 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use crate::commands::spec::nodes::host_of;
-use crate::connection::Connection;
+use crate::connection::field_owner::own_patch;
+use crate::connection::{Connection, completion};
 use crate::dialogue::editor::Editor;
 use crate::dialogue::wait;
 use crate::exit::{Refusal, refuse};
-use crate::field_owner::own_patch;
-use crate::{completion, duration, interruption, object_name, output};
+use crate::input::{duration, object_name};
+use crate::output::{self, interruption};
 
 /// The annotation with the nodes whose command has not succeeded yet. It exists until the run has ended.
 pub const REMAINING: &str = "pvecm.io/maintenance-remaining";

@@ -8,11 +8,11 @@ use tokio::process::Command;
 
 use super::own_node;
 use super::permission::{Gate, REMAINING};
-use crate::command_line::quoted;
 use crate::exit::refuse;
 use crate::output;
+use crate::output::command_line::quoted;
+use crate::provision::ssh::cluster_trust;
 use crate::source::live;
-use crate::ssh::cluster_trust;
 
 /// ssh exits with this code if its connection ends, and also if it gets none.
 const SSH_ERROR: i32 = 255;

@@ -8,8 +8,8 @@ use pvecm_crds::PveClusterSpec;
 use pvecm_crds::spec::{Coverage, overlay};
 
 use crate::dialogue::user;
+use crate::output::render::diff::unified;
 use crate::output::{self, Text};
-use crate::render::diff::unified;
 use crate::source::live::ClusterSnapshot;
 use crate::source::{files, present};
 

@@ -6,10 +6,10 @@ use pvecm_crds::condition::kind;
 
 use crate::commands::check::trials::try_cluster;
 use crate::dialogue::editor::Editor;
+use crate::exit::failure::describe;
 use crate::exit::refuse;
-use crate::failure::describe;
+use crate::output::render::verdict::{accepted, add_accepted, trial_facts, trials};
 use crate::output::{self, Text, Tone};
-use crate::render::verdict::{accepted, add_accepted, trial_facts, trials};
 use crate::source::live::condition;
 
 /// Whether the status shows a healthy cluster. `Healthy` stays true until a problem has lasted, and after

@@ -36,11 +36,10 @@ use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::rollout::{progress, waiting_plan};
 use crate::dialogue::user::{self, Detail};
 use crate::exit::{Verdict, refuse};
-use crate::output::{self, Text, Tone};
-use crate::render::{problems, verdict};
+use crate::input::duration;
+use crate::output::render::{problems, verdict};
+use crate::output::{self, Text, Tone, interruption, terms};
 use crate::source::live::{self, ClusterSnapshot, condition};
-use crate::terms;
-use crate::{duration, interruption};
 
 /// A problem is listed after up to 15 s, and a repair is not repeated for 20 s.
 const NOTHING_FOLLOWS: Duration = Duration::from_secs(35);

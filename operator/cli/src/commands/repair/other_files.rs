@@ -6,8 +6,8 @@ use pvecm_core::pve::history::loss::LostWrite;
 use pvecm_core::rollout::ManagedCluster;
 use pvecm_crds::problem::Problem;
 
+use crate::output::render::problems;
 use crate::output::{Text, Tone};
-use crate::render::problems;
 
 /// Whether every fault is about such files, so that no repair is worth waiting for.
 pub(super) fn are_all_that_is_left(faults: &[&Problem], state: &ManagedCluster) -> bool {

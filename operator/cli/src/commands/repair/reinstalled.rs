@@ -8,15 +8,15 @@ use pvecm_crds::PveHost;
 use crate::commands::host::upgrade::log_in;
 use crate::connection::Connection;
 use crate::dialogue::user;
-use crate::enrolment::{Settings, SettingsArgs};
 use crate::exit::refuse;
+use crate::output::{self, interruption};
+use crate::provision::enrolment::{Settings, SettingsArgs};
+use crate::provision::ssh::{Destination, Session};
 use crate::provision::{
     Enroller, Failures, HostError, Inventory, Package, PackageArg, host_files, missing_rules,
     progress, remark,
 };
 use crate::source::live::{ClusterSnapshot, is_connected, management_address, node_name};
-use crate::ssh::{Destination, Session};
-use crate::{interruption, output};
 
 /// The flags for a reinstalled node.
 #[derive(Debug, clap::Args)]

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::commands::{explain, status};
-use crate::render::plan_text;
+use crate::output::render::plan_text;
 use crate::source::live::ClusterSnapshot;
 use crate::source::plan;
 

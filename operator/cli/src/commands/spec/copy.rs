@@ -18,9 +18,9 @@ use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::wait;
 use crate::exit::{Verdict, refuse};
 use crate::input::Input;
+use crate::output::{self, command_line, interruption};
 use crate::source::copy_reports::CopyReports;
 use crate::source::live::ClusterSnapshot;
-use crate::{command_line, interruption, output};
 
 /// An agent gives a share that hangs 45 s.
 const FIRST_COPY_WITHIN: Duration = Duration::from_secs(90);

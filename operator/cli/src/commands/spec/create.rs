@@ -13,15 +13,15 @@ use pvecm_crds::{PveCluster, PveClusterSpec, PveHost, convert};
 
 use super::hosts::EnrolFlags;
 use super::{links, nodes};
-use crate::command_line;
 use crate::connection::Connection;
 use crate::dialogue::editor::checked;
 use crate::dialogue::flags::ApplyFlags;
 use crate::dialogue::preview::Target;
 use crate::dialogue::proposal::propose_edit;
 use crate::exit::Verdict;
+use crate::output::command_line;
+use crate::provision::ssh::Destination;
 use crate::source::live;
-use crate::ssh::Destination;
 
 /// The arguments of `create`.
 #[derive(Debug, clap::Args)]

@@ -16,13 +16,13 @@ use serde_json::{Value, json};
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::ApplyFlags;
 use crate::dialogue::user;
-use crate::enrolment::apply;
 use crate::exit::refuse;
-use crate::interruption;
+use crate::output::interruption;
+use crate::provision::enrolment::apply;
 use crate::provision::progress;
+use crate::provision::ssh::{QnetdCertificates, Session};
 use crate::source::live::ClusterSnapshot;
 use crate::source::liveness;
-use crate::ssh::{QnetdCertificates, Session};
 
 /// Returns the spec's entry for the QDevice.
 pub(super) async fn set_up(

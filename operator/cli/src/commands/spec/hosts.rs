@@ -12,18 +12,18 @@ use pvecm_crds::{PveClusterSpec, PveHostSpec};
 use serde_json::{Map, Value, json};
 
 use crate::connection::Connection;
+use crate::connection::field_owner::{own_patch, owner};
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::{ApplyFlags, HostFields};
 use crate::dialogue::{user, wait};
-use crate::enrolment::{Settings, SettingsArgs};
 use crate::exit::{Refusal, Verdict, refuse};
-use crate::field_owner::{own_patch, owner};
+use crate::output::{self, command_line};
+use crate::provision::enrolment::{Settings, SettingsArgs};
+use crate::provision::ssh::{Destination, Facts, Session};
 use crate::provision::{
     Checked, Enroller, Failures, Inventory, Package, PackageArg, missing_rules,
 };
 use crate::source::live::{self, allows_edits};
-use crate::ssh::{Destination, Facts, Session};
-use crate::{command_line, output};
 
 /// How hosts without an agent are enrolled.
 #[derive(Debug, clap::Args)]

@@ -28,7 +28,7 @@ use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::ApplyFlags;
 use crate::exit::Verdict;
-use crate::interruption;
+use crate::output::interruption;
 
 /// The commands that edit the spec.
 #[derive(Debug, Subcommand)]

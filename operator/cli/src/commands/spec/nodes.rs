@@ -20,8 +20,8 @@ use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::{EditFlags, HostFields, HostNeed};
 use crate::dialogue::user;
 use crate::exit::Verdict;
+use crate::provision::ssh::{Destination, Facts};
 use crate::source::live::{ClusterSnapshot, is_connected, node_name};
-use crate::ssh::{Destination, Facts};
 
 /// The `node` commands.
 #[derive(Debug, clap::Subcommand)]

@@ -18,9 +18,9 @@ use crate::dialogue::flags::{ApplyFlags, EditFlags};
 use crate::dialogue::user;
 use crate::exit::Verdict;
 use crate::output;
+use crate::provision::ssh::{Destination, Facts, Session};
 use crate::provision::{Failures, Inventory};
 use crate::source::live::{self, own_addresses};
-use crate::ssh::{Destination, Facts, Session};
 
 /// The `qdevice` commands.
 #[derive(Debug, clap::Subcommand)]

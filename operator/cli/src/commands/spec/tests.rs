@@ -206,7 +206,7 @@ fn keeping_a_manual_edit_copies_only_what_the_spec_manages() {
 #[test]
 fn all_obstacles_of_a_new_node_are_found_before_its_agent_is_installed() {
     let spec = serde_json::from_value(crate::fake::cluster()["spec"].take()).unwrap();
-    let facts = crate::ssh::Facts {
+    let facts = crate::provision::ssh::Facts {
         hostname: "n1".to_owned(),
         guests: vec!["100".to_owned()],
         addresses: vec!["10.0.0.4/24".parse().unwrap()],

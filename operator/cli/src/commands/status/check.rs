@@ -11,8 +11,8 @@ use pvecm_crds::cluster::PveClusterStatus;
 use super::health::{Health, Level};
 use super::screen;
 use crate::connection::Connection;
+use crate::exit::failure::describe;
 use crate::exit::{MonitoringState, Verdict};
-use crate::failure::describe;
 use crate::output::say;
 use crate::source::{live, liveness};
 

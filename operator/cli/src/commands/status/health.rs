@@ -10,7 +10,7 @@ use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::problem::Severity;
 
 use crate::output::Tone;
-use crate::render::problems;
+use crate::output::render::problems;
 
 const SPLIT_BRAIN: &str = "SPLIT BRAIN";
 

@@ -20,11 +20,11 @@ use tokio::time::timeout;
 use self::screen::{overview, screen};
 use super::cluster_arg::ClusterArg;
 use crate::connection::Connection;
-use crate::duration;
 use crate::exit::Verdict;
-use crate::failure::describe_chain;
+use crate::exit::failure::describe_chain;
+use crate::input::duration;
+use crate::output::render::problems;
 use crate::output::{self, Format, Text};
-use crate::render::problems;
 use crate::source::copy_reports::CopyReports;
 use crate::source::{live, liveness};
 

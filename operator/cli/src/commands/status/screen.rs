@@ -10,9 +10,9 @@ use pvecm_crds::host::LinkClass;
 use pvecm_crds::problem::Problem;
 
 use super::health::{self, Health, condition, offline_members};
+use crate::output::render::verdict::{add_accepted, trial_facts};
+use crate::output::render::{absence, problems};
 use crate::output::{Text, Tone};
-use crate::render::verdict::{add_accepted, trial_facts};
-use crate::render::{absence, problems};
 
 /// The state of a cluster in a few words, and their colour.
 pub fn verdict(cluster: &PveCluster) -> (Tone, String) {

@@ -16,8 +16,8 @@ use tokio::time::timeout;
 use super::action::Action;
 use crate::connection::online;
 use crate::dialogue::user::{self, Progress, Question, ShownPlan, User};
+use crate::exit::failure::describe;
 use crate::exit::{Verdict, settle};
-use crate::failure::describe;
 use crate::output::{self, Text};
 
 const MOST_COMMANDS: usize = 4;

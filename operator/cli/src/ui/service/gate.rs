@@ -18,7 +18,7 @@ use kube::{Api, Client};
 use tokio::sync::broadcast;
 
 use crate::connection::{Connection, Token};
-use crate::failure::is_denied;
+use crate::exit::failure::is_denied;
 use crate::output;
 use crate::ui::access::{cookies, with_security_headers};
 use crate::ui::page::Page;

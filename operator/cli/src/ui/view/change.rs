@@ -13,13 +13,12 @@ use pvecm_crds::{PveChange, convert};
 use super::buttons::Buttons;
 use super::changes;
 use super::widgets::{ago, card, icon, notice, prose};
-use crate::failure::describe;
-use crate::output::escape;
-use crate::render::affected;
-use crate::render::plan_output::{PlanOutput, StageView};
+use crate::exit::failure::describe;
+use crate::output::render::affected;
+use crate::output::render::plan_output::{PlanOutput, StageView};
+use crate::output::{escape, terms};
 use crate::source::live::{ClusterSnapshot, released};
 use crate::source::plan;
-use crate::terms;
 use crate::ui::source::Powers;
 use crate::ui::state::{State, Tone};
 

@@ -9,7 +9,7 @@ use pvecm_crds::condition::kind;
 use super::buttons::Buttons;
 use super::widgets::{ago, card, notice, prose, table};
 use crate::dialogue::earlier::Earlier;
-use crate::render::affected;
+use crate::output::render::affected;
 use crate::source::live::{ClusterSnapshot, condition, released};
 use crate::ui::action::Kind;
 use crate::ui::page::ClusterId;

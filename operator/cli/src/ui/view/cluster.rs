@@ -13,7 +13,7 @@ use super::{changes, decisions, diagram, guests, matrix, nodes, problems, verdic
 use crate::commands::status::health::offline_members;
 use crate::commands::status::screen::{margin, qdevice};
 use crate::dialogue::measure;
-use crate::render::affected;
+use crate::output::render::affected;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::Kind;
 use crate::ui::mesh::Mesh;

@@ -10,7 +10,7 @@ use super::buttons::{Buttons, has_waiting_repair};
 use super::changes;
 use super::widgets::{card, plain, prose};
 use crate::dialogue::earlier::Earlier;
-use crate::render::affected;
+use crate::output::render::affected;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::Kind;
 

@@ -7,8 +7,7 @@ use pvecm_core::conf::{Document, Overview};
 use super::diagram;
 use super::widgets::{card, icon, plain, prose, table, verbatim};
 use crate::commands::conf::lint::verdict;
-use crate::output::escape;
-use crate::terms;
+use crate::output::{escape, terms};
 use crate::ui::state::Tone;
 use crate::ui::topology::Topology;
 

@@ -5,7 +5,7 @@ use pvecm_crds::host::{GuestChange, GuestChangeKind};
 
 use super::buttons::Buttons;
 use super::widgets::{ago, card, notice, plain, prose, table};
-use crate::render::problems::{clock, now};
+use crate::output::render::problems::{clock, now};
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::{Action, Kind};
 use crate::ui::guest_history::{GuestHistory, label};

@@ -12,7 +12,7 @@ use super::buttons::Buttons;
 use super::diagram::MAX_LARGE_TILES;
 use super::widgets::plain;
 use crate::dialogue::measure;
-use crate::render::problems::{clock, now, span};
+use crate::output::render::problems::{clock, now, span};
 use crate::source::live::{ClusterSnapshot, management_address, node_name};
 use crate::ui::action::{Action, Kind};
 

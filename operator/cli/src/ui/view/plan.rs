@@ -15,8 +15,8 @@ use super::change::{diff, stage_state};
 use super::widgets::{icon, notice};
 use crate::dialogue::user::{Detail, ShownPlan};
 use crate::output::label::WARNING;
-use crate::render::plan_output::{PlanOutput, PlanView};
-use crate::render::{affected, short_plan};
+use crate::output::render::plan_output::{PlanOutput, PlanView};
+use crate::output::render::{affected, short_plan};
 use crate::ui::state::{State, Tone};
 
 /// The changes that may carry out a plan: those that it names, and those from after this time.

@@ -11,7 +11,7 @@ use super::buttons::Buttons;
 use super::widgets::{card, icon, notice, plain, prose, table, verbatim};
 use crate::commands::explain::{Matter, explain_during};
 use crate::commands::status::health::{Health, Level};
-use crate::render::problems as words;
+use crate::output::render::problems as words;
 use crate::ui::action::{Action, Kind};
 use crate::ui::page::ClusterId;
 use crate::ui::state::Tone;

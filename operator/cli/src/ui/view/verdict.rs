@@ -5,7 +5,7 @@ use pvecm_crds::PveCluster;
 
 use super::buttons::Buttons;
 use super::widgets::{card, plain, prose};
-use crate::render::verdict as words;
+use crate::output::render::verdict as words;
 use crate::ui::action::{Action, Kind};
 
 pub fn trials(buttons: Buttons<'_>) -> Markup {

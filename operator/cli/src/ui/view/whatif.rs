@@ -9,7 +9,7 @@ use super::diagram;
 use super::votes::Votes;
 use super::widgets::{bullets, card, notice, plain, prose, table};
 use crate::commands::whatif::{Cluster, FailureResult, WhatIfOutput, predict};
-use crate::failure::describe;
+use crate::exit::failure::describe;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::mesh::Mesh;
 use crate::ui::page::{Page, View};

@@ -4,9 +4,8 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use maud::{Markup, html};
 
-use crate::output::escape;
-use crate::render::problems::span;
-use crate::terms;
+use crate::output::render::problems::span;
+use crate::output::{escape, terms};
 use crate::ui::state::{State, Tone};
 
 impl Tone {

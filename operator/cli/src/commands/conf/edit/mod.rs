@@ -9,7 +9,7 @@ use super::Verdict;
 use super::lint::line;
 use super::output::{self, Format};
 use crate::input::Input;
-use crate::render::diff::unified_bytes;
+use crate::output::render::diff::unified_bytes;
 use anyhow::{Context as _, Result, bail, ensure};
 use clap::Args as ClapArgs;
 use flags::Steps;

@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use crate::commands::adopt::FormerSpec;
 use crate::commands::import::Import;
 use crate::commands::spec::qdevice::Witness;
-use crate::ssh::{Destination, Facts};
+use crate::provision::ssh::{Destination, Facts};
 
 const CONF: &str = "corosync.conf";
 

@@ -22,11 +22,11 @@ use crate::dialogue::preview::Target;
 use crate::dialogue::proposal::propose_edit;
 use crate::dialogue::user;
 use crate::exit::{Verdict, refuse};
+use crate::output::{self, interruption};
 use crate::provision::identity::enrolled_as;
+use crate::provision::ssh::{Destination, Session};
 use crate::provision::{Failures, HostError, Inventory, host_files, progress};
 use crate::source::live;
-use crate::ssh::{Destination, Session};
-use crate::{interruption, output};
 
 /// The arguments of `rebuild`.
 #[derive(Debug, clap::Args)]

@@ -5,7 +5,7 @@
 use crate::dialogue::flags::ApplyFlags;
 use crate::dialogue::user;
 use crate::output;
-use crate::ssh::Session;
+use crate::provision::ssh::Session;
 
 const RISK: &str = "An old system disk that boots could take its vote, and with it the quorum";
 const BY_HAND: &str =

@@ -5,9 +5,8 @@ use http::Uri;
 use pvecm_crds::bootstrap::NODE_SERVER_NAME;
 
 use super::authority::Authority;
-use crate::connection::Connection;
+use crate::connection::{Connection, node_server};
 use crate::input::Input;
-use crate::node_server;
 
 /// The flags that go into the bootstrap file.
 #[derive(Debug, clap::Args)]

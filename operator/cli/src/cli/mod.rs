@@ -1,5 +1,8 @@
 //! The top-level commands and the `host` commands, with their flags.
 
+pub mod embedded;
+pub mod help;
+
 use clap::{Args as ClapArgs, Parser, Subcommand};
 use jiff::SignedDuration;
 use pvecm_crds::PveHost;
@@ -9,10 +12,11 @@ use crate::commands::conf::Conf;
 use crate::commands::host::{absence, enrol, list, remove, replace, upgrade};
 use crate::commands::spec::SpecCommand;
 use crate::commands::{ClusterCommand, adopt, check, uninstall, version};
-use crate::connection::{Connection, online};
+use crate::connection::{Connection, completion, online};
 use crate::exit::Verdict;
+use crate::input::{duration, object_name};
 use crate::output::{WIDTH, print_bytes};
-use crate::{completion, duration, help, object_name, ui};
+use crate::ui;
 
 /// Manage Proxmox VE clusters that are described by Kubernetes custom resources.
 #[derive(Debug, Parser)]

@@ -10,8 +10,8 @@ use pvecm_core::rollout::approval::{Interruption, Need};
 use pvecm_core::situation::observed::ObservedCluster;
 use serde::Serialize;
 
-use crate::render::affected::{self, RunningGuests};
-use crate::render::diff::unified;
+use crate::output::render::affected::{self, RunningGuests};
+use crate::output::render::diff::unified;
 
 /// The entry of `waiting_for` while the rollout is paused.
 pub const PAUSE: &str = "the end of the pause (`rollout.paused`)";

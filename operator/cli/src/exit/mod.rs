@@ -1,8 +1,10 @@
 //! The exit codes.
 
+pub mod failure;
+
 use std::process::ExitCode;
 
-use crate::failure::describe;
+use crate::exit::failure::describe;
 use crate::input::Invalid;
 use crate::output::note;
 

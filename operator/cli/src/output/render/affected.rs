@@ -13,7 +13,7 @@ use pvecm_core::ids::{HostName, LinkNumber};
 use pvecm_core::situation::observed::ObservedCluster;
 use pvecm_crds::{PveChange, PveCluster, convert};
 
-use crate::terms;
+use crate::output::terms;
 
 /// A longer list would bury the question.
 const MOST_LISTED: usize = 16;
@@ -207,7 +207,7 @@ fn listed(items: impl IntoIterator<Item = impl Display>) -> String {
 mod tests {
     use super::*;
 
-    const CONF: &str = include_str!("../../tests/offline/samples/corosync.conf");
+    const CONF: &str = include_str!("../../../tests/offline/samples/corosync.conf");
 
     #[test]
     fn a_moved_address_is_named_with_the_old_one_and_a_new_cluster_has_all() {

@@ -2,7 +2,7 @@
 
 use pvecm_core::reason::{Cure, Means, Step};
 
-use crate::command_line::quoted;
+use crate::output::command_line::quoted;
 
 /// A blocked plan for the user of a short command.
 #[derive(Debug, PartialEq, Eq)]

@@ -189,7 +189,7 @@ pub fn equivalent(line: &[String], word: &str) -> Option<String> {
     if let Some((parent, _, words)) = GUESSES.iter().find(|it| it.1 == word && is_typed(it.0)) {
         return Some(format!(
             "there is no command `{parent} {word}`. Use: {} {words}",
-            crate::program::current()
+            crate::output::program::current()
         ));
     }
     if COMMANDS_OF_A_NODE.contains(&word) {
@@ -200,13 +200,13 @@ pub fn equivalent(line: &[String], word: &str) -> Option<String> {
     let (_, purpose, words) = PVECM_WORDS.iter().find(|(known, ..)| *known == word)?;
     Some(format!(
         "`{word}` is a command of Proxmox VE's pvecm. To {purpose}: {} {words}",
-        crate::program::current()
+        crate::output::program::current()
     ))
 }
 
 /// A help or a usage error under the reader's program. Usages and examples have no backticks.
 pub fn for_reader(text: &str) -> String {
-    let program = crate::program::current();
+    let program = crate::output::program::current();
     let text = text.replace("Usage: kubectl pvecm", &format!("Usage: {program}"));
     let text = text.replace("  kubectl pvecm", &format!("  {program}"));
     pvecm_core::reason::compat::for_reader(program, &text)

@@ -32,7 +32,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 pub use self::settings::{Settings, SettingsArgs};
-use crate::field_owner::FIELD_MANAGER;
+use crate::connection::field_owner::FIELD_MANAGER;
 
 /// The requested token lifetime. The API server may grant less.
 const TOKEN_SECONDS: i64 = 90 * 24 * 3600;

@@ -7,8 +7,7 @@ use pvecm_crds::condition::reason;
 
 use super::affected::{self, RunningGuests};
 use super::plan_output::{PlanOutput, PlanView};
-use crate::output::{Text, Tone, label};
-use crate::terms;
+use crate::output::{Text, Tone, label, terms};
 
 /// Renders a plan. With `diffs`, each change is followed by the lines that its stages modify.
 pub fn render(answer: &PlanOutput, diffs: bool) -> Text {

@@ -3,7 +3,7 @@
 /// It is quoted for a shell.
 pub fn typed() -> String {
     let words = std::env::args_os().skip(1).map(|word| quoted(&word.to_string_lossy()));
-    format!("{} {}", crate::program::current(), words.collect::<Vec<_>>().join(" "))
+    format!("{} {}", crate::output::program::current(), words.collect::<Vec<_>>().join(" "))
 }
 
 /// One word for a shell.

@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use kube::Config;
 use pvecm_crds::bootstrap::NODE_SERVER_NAME;
 
-use crate::failure::SERVER_SETTINGS;
+use crate::exit::failure::SERVER_SETTINGS;
 
 const DEFAULT_PAGE_PORT: u64 = 8016;
 

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use pvecm_core::change::Risk;
 use pvecm_core::reason::{Program, compat};
 
-use crate::program;
+use crate::output::program;
 
 static IS_VERBOSE: AtomicBool = AtomicBool::new(false);
 static DEFAULT_NAMESPACE: OnceLock<String> = OnceLock::new();

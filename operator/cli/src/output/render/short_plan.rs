@@ -6,8 +6,7 @@ use pvecm_crds::condition::reason;
 
 use super::affected;
 use super::plan_output::{PlanOutput, PlanView, StageView};
-use crate::output::{Text, Tone, label};
-use crate::terms;
+use crate::output::{Text, Tone, label, terms};
 
 /// `known` has the remarks that hold without this edit too, and are left out.
 pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
