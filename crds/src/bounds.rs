@@ -42,7 +42,8 @@ pub fn cluster_status(status: &PveClusterStatus) -> Fitted {
 }
 
 fn fitted(status: &impl Serialize, schema: &Schema) -> Fitted {
-    let (mut json, mut adjusted) = (serde_json::json!(status), BTreeSet::new());
+    let mut json = serde_json::json!(status);
+    let mut adjusted = BTreeSet::new();
     schema.fit(&mut json, "status", &mut adjusted);
     Fitted { json, adjusted }
 }
@@ -117,7 +118,8 @@ impl Schema {
         adjusted: &mut BTreeSet<String>,
     ) -> bool {
         let Some(schema) = &self.items else { return false };
-        let (length, mut seen) = (items.len(), BTreeSet::new());
+        let length = items.len();
+        let mut seen = BTreeSet::new();
         items.retain_mut(|item| {
             schema.fit(item, path, adjusted);
             let key: Vec<String> = self.keys.iter().map(|key| item[key].to_string()).collect();

@@ -106,7 +106,8 @@ impl Maintenance {
     /// A request that has not been judged.
     #[must_use]
     pub fn new(node: &str, moves_ha_guests: bool, since: Time) -> Self {
-        let (node, state) = (node.chars().take(63).collect(), MaintenanceState::Checking);
+        let node = node.chars().take(63).collect();
+        let state = MaintenanceState::Checking;
         Self { node, state, message: String::new(), moves_ha_guests, since }
     }
 

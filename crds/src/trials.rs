@@ -59,7 +59,9 @@ impl TrialRow {
             (Function::Login, TrialFunction::Login),
             (Function::Transfer, TrialFunction::Transfer),
         ] {
-            let (mut passed, mut failed, mut unknown) = (0, Vec::new(), Vec::new());
+            let mut passed = 0;
+            let mut failed = Vec::new();
+            let mut unknown = Vec::new();
             for peer in config.nodes.iter().map(|it| it.name.as_str()).filter(|it| *it != own) {
                 let mut results = report
                     .has_passed

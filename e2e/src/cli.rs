@@ -243,7 +243,8 @@ fn kubeconfig() -> Result<PathBuf> {
 
 fn up(options: Options) -> Result<()> {
     let began = Instant::now();
-    let (name, lifetime) = (options.name.clone(), options.lifetime);
+    let name = options.name.clone();
+    let lifetime = options.lifetime;
     let lab = Lab::up(options, &mut |step| {
         eprintln!("[{:5.1} s] {step}", began.elapsed().as_secs_f64());
     })?;

@@ -39,7 +39,8 @@ pub struct Image {
 impl Image {
     /// Unpacks an OCI layout archive into an empty directory, and verifies every digest.
     pub fn unpack(archive: &Path, directory: &Path) -> Result<Self> {
-        let (layout, root) = (directory.join("layout"), directory.join("root"));
+        let layout = directory.join("layout");
+        let root = directory.join("root");
         untar(archive, &layout)?;
         let index = fs::read(layout.join("index.json")).context("the archive has no index.json")?;
         let index: Value = serde_json::from_slice(&index)?;

@@ -132,7 +132,8 @@ impl<'lab> Operator<'lab> {
     }
 
     fn launch(&self, pod: u16, argv: Vec<String>, env: BTreeMap<String, String>) -> Result<()> {
-        let (name, log) = (process(pod), self.lab.log(&process(pod)));
+        let name = process(pod);
+        let log = self.lab.log(&process(pod));
         self.supervisor.start(&Process { name, argv, env, log, outside: false })
     }
 

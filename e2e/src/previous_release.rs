@@ -71,7 +71,8 @@ const PROGRAMS: [&str; 2] = ["pvecm-operator", "kubectl-pvecm"];
 const PACKAGES: [&str; 2] = ["pvecm-agent", "pvecm-server"];
 
 fn build(entry: &Path) -> Result<()> {
-    let (source, target) = (entry.join("source"), entry.join("target"));
+    let source = entry.join("source");
+    let target = entry.join("target");
     check_out(&source)?;
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     // The whole workspace and an example select the same features of the dependencies as a build

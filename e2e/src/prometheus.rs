@@ -74,7 +74,8 @@ impl<'lab> Prometheus<'lab> {
             format!("--storage.tsdb.path={}", directory.join("data").display()),
             format!("--web.listen-address={}", SERVER.trim_start_matches("http://")),
         ];
-        let (name, log) = ("prometheus".to_owned(), lab.state().log("prometheus"));
+        let name = "prometheus".to_owned();
+        let log = lab.state().log("prometheus");
         let env = std::iter::empty().collect();
         lab.supervisor().start(&Process { name, argv, env, log, outside: false })?;
         let started = Self(lab);

@@ -49,7 +49,8 @@ pub fn adopted(
 fn fit(value: &mut Value, schema: &Value, field: &str, left: &mut Vec<LeftOut>) {
     match value {
         Value::Object(fields) => fields.retain(|key, inner| {
-            let (schema, field) = (&schema["properties"][key.as_str()], format!("{field}.{key}"));
+            let schema = &schema["properties"][key.as_str()];
+            let field = format!("{field}.{key}");
             fit(inner, schema, &field, left);
             let fits = is_within(inner, schema);
             if !fits {

@@ -38,7 +38,8 @@ pub fn open_change(
         return Ok(None);
     };
     let invalid = |cause: &dyn Display| InvalidObject::new(object, cause);
-    let (spec, not_started) = (&object.spec, PveChangeStatus::default());
+    let spec = &object.spec;
+    let not_started = PveChangeStatus::default();
     let status = object.status.as_ref().unwrap_or(&not_started);
     let (parent, stages) = plan_stages(&spec.plan).map_err(|cause| invalid(&cause))?;
     let is_newer = |other: &&PveChange| is_own(other, cluster) && other.spec.number > spec.number;

@@ -219,8 +219,9 @@ impl PveCluster {
     #[must_use]
     pub fn maintenance_problem(&self, now: Timestamp) -> Option<health::Problem> {
         self.maintenance_time_left(now).filter(Duration::is_zero)?;
-        let (node, name, namespace) =
-            (&self.maintenance()?.node, self.name_any(), self.namespace()?);
+        let node = &self.maintenance()?.node;
+        let name = self.name_any();
+        let namespace = self.namespace()?;
         let mut subject = Subject::default();
         subject.node = Some(node.clone());
         let headline = format!("{node} has been in maintenance for more than an hour");
@@ -258,7 +259,8 @@ pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
     let waiting = waits.zip(status.change.as_ref()).map(|(condition, change)| {
         let mut subject = Subject::default();
         subject.component = Some(change.name.clone());
-        let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
+        let name = cluster.name_any();
+        let namespace = cluster.namespace().unwrap_or_default();
         let problem = health::Problem::new(
             Code::ChangeWaiting,
             subject,

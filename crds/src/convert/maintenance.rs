@@ -47,7 +47,8 @@ impl From<&Maintenance> for Permission {
             MaintenanceState::Returning => PermissionState::Returning,
             MaintenanceState::Overdue => PermissionState::Overdue,
         };
-        let (node, message) = (node.clone(), message.clone());
+        let node = node.clone();
+        let message = message.clone();
         Self {
             node,
             state,

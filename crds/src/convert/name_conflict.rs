@@ -42,7 +42,8 @@ mod tests {
 
     #[test]
     fn a_name_belongs_to_the_cluster_that_had_it_first() {
-        let (old, new) = (cluster("prod", None, 1), cluster("copy", Some("prod"), 2));
+        let old = cluster("prod", None, 1);
+        let new = cluster("copy", Some("prod"), 2);
         let all = [old.clone(), new.clone(), cluster("test", None, 0)];
         assert_eq!(first_of_name(&new, all.iter()).as_deref(), Some("prod"));
         assert_eq!(first_of_name(&old, all.iter()), None);

@@ -65,7 +65,8 @@ pub fn observed_with_unreadable<'a>(
 ) -> ObservedCluster {
     let texts = texts(changes.iter().copied());
     let mut views: BTreeMap<HostName, HostView> = BTreeMap::new();
-    let (mut ledgers, mut missing) = (Vec::new(), BTreeMap::new());
+    let mut ledgers = Vec::new();
+    let mut missing = BTreeMap::new();
     let hosts: Vec<_> = hosts.into_iter().collect();
     let objects: Vec<_> = hosts.iter().map(|(_, host, _)| *host).collect();
     let limits = CounterLimits::new(&objects, changes);

@@ -225,7 +225,8 @@ fn action_to_core(action: &Action) -> Result<core::Action, ConvertError> {
         Action::TakeCertificate {} => core::Action::TakeCertificate {},
         Action::ImportCertificate { cluster, authority, witness, generation, recipient } => {
             let (cluster, witness, generation) = certificate(cluster, witness, *generation)?;
-            let (authority, recipient) = (authority.clone(), recipient.clone());
+            let authority = authority.clone();
+            let recipient = recipient.clone();
             core::Action::ImportCertificate { cluster, authority, witness, generation, recipient }
         }
         Action::StartDevice {} => core::Action::StartDevice {},
@@ -377,8 +378,10 @@ impl From<&core::Action> for Action {
             core::Action::CleanReferences { node, references } => clean_from_core(node, references),
             core::Action::WriteDatacenterConfig(write) => datacenter_from_core(write),
             core::Action::RequestCertificate { cluster, authority, witness, generation: of } => {
-                let (cluster, witness) = (cluster.to_string(), witness.to_string());
-                let (authority, generation) = (authority.clone(), generation(*of));
+                let cluster = cluster.to_string();
+                let witness = witness.to_string();
+                let authority = authority.clone();
+                let generation = generation(*of);
                 Self::RequestCertificate { cluster, authority, witness, generation }
             }
             core::Action::TakeCertificate {} => Self::TakeCertificate {},

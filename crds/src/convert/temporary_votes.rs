@@ -11,7 +11,8 @@ use crate::change::{ConfigText, PveChange};
 /// Scans this cluster's changes in order. Votes that a change left above its planned final value
 /// are temporary, until a later change lowers them.
 pub(super) fn lent(changes: &[&PveChange], uid: &str, observed: &ObservedCluster) -> Votes {
-    let (mut lent, mut before) = (Votes::new(), Votes::new());
+    let mut lent = Votes::new();
+    let mut before = Votes::new();
     if !has_non_default_votes(observed) {
         return lent;
     }

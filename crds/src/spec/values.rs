@@ -204,7 +204,8 @@ pub(super) fn of_config(
 
 /// A key that a reload cannot remove counts with its default.
 fn totem(config: &Config) -> Value {
-    let (file, crypto) = (config.totem, config.crypto());
+    let file = config.totem;
+    let crypto = config.crypto();
     json!({
         "tokenMillis": config.base_token_millis(),
         "tokenCoefficientMillis": file.token_coefficient_millis,

@@ -61,7 +61,8 @@ impl Bench<'_> {
     }
 
     fn rest(&self) -> Result<()> {
-        let (process, duration) = (self.operator.process()?, Duration::from_secs(self.args.rest));
+        let process = self.operator.process()?;
+        let duration = Duration::from_secs(self.args.rest);
         let (loads, writes) = idle_load::watch(self.lab, &[&process], duration)?;
         let (now, peak) = process.memory()?;
         let beat = self.args.heartbeat;
@@ -102,7 +103,8 @@ impl Bench<'_> {
         let began = Instant::now();
         self.operator.start(0)?;
         wait_until(LONG, "a reconcile of every cluster", || self.are_reconciled(0))?;
-        let (elapsed, cpu_secs) = (seconds(began), self.operator.process()?.work()?.cpu_secs);
+        let elapsed = seconds(began);
+        let cpu_secs = self.operator.process()?.work()?.cpu_secs;
         let result = format!("{elapsed}, using {cpu_secs:.1} s of operator CPU time");
         row("every cluster reconciled after a cold start", "10 s", &result);
         wait_until(LONG, "every cluster to be ready again", || self.are_ready())?;

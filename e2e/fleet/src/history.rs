@@ -41,7 +41,8 @@ pub fn measure(args: &Args) -> Result<()> {
         &host,
         &format!("for ((id = 100; id < 100 + {}; id++)); do write $id; done", args.guests),
     )?;
-    let (agent, mut times) = (Process::agent(host)?, [Vec::new(), Vec::new()]);
+    let agent = Process::agent(host)?;
+    let mut times = [Vec::new(), Vec::new()];
     for is_on in [false, true].into_iter().cycle().take(2 * ROUNDS) {
         switch(&lab, is_on)?;
         times[usize::from(is_on)].extend(time_writes(&host, args.guests)?);
@@ -77,7 +78,8 @@ fn measure_idle(host: &Host<'_>, agent: &Process) -> Result<()> {
     const SECS: u32 = 60;
     bash(host, "pause 5")?;
     let last_write = || host.run(&["stat", "--format=%y", STORE]);
-    let (before, written_at) = (agent.work()?, last_write()?);
+    let before = agent.work()?;
+    let written_at = last_write()?;
     bash(
         host,
         &format!(

@@ -58,7 +58,8 @@ pub fn wait(lab: &Lab, deadline: Duration) -> Result<()> {
         if written.is_empty() {
             return Ok(());
         }
-        let (count, last) = (written.len(), written.last());
+        let count = written.len();
+        let last = written.last();
         ensure!(
             Instant::now() < end,
             "the lab is not idle: {count} writes in {QUIET_PERIOD:?}, the last to {last:?}"
@@ -73,9 +74,11 @@ pub fn watch(
     duration: Duration,
 ) -> Result<(Vec<IdleLoad>, Writes)> {
     let work = || processes.iter().map(|process| process.work()).collect::<Result<Vec<Work>>>();
-    let (before, began) = (work()?, Instant::now());
+    let before = work()?;
+    let began = Instant::now();
     let written = writes(lab, duration)?;
-    let (after, elapsed) = (work()?, began.elapsed().as_secs_f64());
+    let after = work()?;
+    let elapsed = began.elapsed().as_secs_f64();
     let load = |(before, after): (Work, Work)| IdleLoad {
         cpu: (after.cpu_secs - before.cpu_secs) / elapsed * 100.0,
         started: after.child_faults > before.child_faults,

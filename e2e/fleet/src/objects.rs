@@ -229,7 +229,8 @@ async fn apply_status<K: Written>(
     status: &Value,
     manager: &str,
 ) -> Result<()> {
-    let (name, params) = (name(object), PatchParams::apply(manager).force());
+    let name = name(object);
+    let params = PatchParams::apply(manager).force();
     let status = typed::<K>(json!({"status": status}));
     let applied = api.patch_status(name, &params, &Patch::Apply(status)).await;
     applied.with_context(|| format!("status of {} {name}", K::kind(&())))?;

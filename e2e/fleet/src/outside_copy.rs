@@ -12,7 +12,8 @@ const ROUNDS: usize = 5;
 
 pub fn measure(args: &Args) -> Result<()> {
     let options = Options { hosts: 1, level: Level::Hosts, ..Options::scenario("bench-copy") };
-    let (lab, guests) = (Lab::up(options, &mut |_| ())?, args.guests);
+    let lab = Lab::up(options, &mut |_| ())?;
+    let guests = args.guests;
     let host = lab.host("n1")?;
     agents::put(&host, &binaries::package()?)?;
     let set_up = format!(

@@ -56,7 +56,8 @@ impl Process {
 
     /// Returns the resource use since the process started.
     pub fn work(&self) -> Result<Work> {
-        let (stat, io) = (self.read("stat")?, self.read("io")?);
+        let stat = self.read("stat")?;
+        let io = self.read("io")?;
         // The command name is in parentheses and may contain any character.
         let (_, rest) = stat.rsplit_once(") ").context("unexpected format of /proc/PID/stat")?;
         let rest: Vec<&str> = rest.split(' ').collect();

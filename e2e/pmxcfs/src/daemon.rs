@@ -143,7 +143,8 @@ pub fn serve(
     pid_file: &PidFile,
     end: impl Fn() + Clone + Send + 'static,
 ) -> Result<()> {
-    let (pid_file_copy, dir) = (pid_file.clone(), dir.to_owned());
+    let pid_file_copy = pid_file.clone();
+    let dir = dir.to_owned();
     let end_copy = end.clone();
     thread::spawn(move || exit_on_signal(signals, &dir, &pid_file_copy, &end_copy));
     let result = session.run().context("serving FUSE requests");

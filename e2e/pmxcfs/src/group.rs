@@ -230,7 +230,8 @@ fn read_runtime(handle: &cmap::Handle) -> Result<Runtime, CsError> {
         Ok(values.into_iter().map(|value| (value.key_name().to_owned(), value)).collect())
     };
     let [totem, list] = PREFIXES.map(read);
-    let (totem, list) = (totem?, list?);
+    let totem = totem?;
+    let list = list?;
     let mut runtime = Runtime {
         name: text(totem.get("totem.cluster_name")),
         version: number(totem.get("totem.config_version")),

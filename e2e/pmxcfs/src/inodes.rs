@@ -60,7 +60,8 @@ mod tests {
     #[test]
     fn rename_keeps_the_inode_and_invalidates_the_replaced_one() {
         let mut inodes = Inodes::default();
-        let (new, old) = (inodes.number("conf.new"), inodes.number("conf"));
+        let new = inodes.number("conf.new");
+        let old = inodes.number("conf");
         inodes.moved("conf.new", "conf");
         assert_eq!(inodes.path(new).as_deref(), Some("conf"));
         assert_eq!(inodes.path(old), None);

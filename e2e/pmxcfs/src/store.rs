@@ -66,7 +66,8 @@ impl Database {
              ltrim(path || '/' || name, '/') FROM tree, named WHERE parent = named.inode AND tree.inode > 0) \
              SELECT path, inode, version, writer, mtime, type, data FROM named JOIN tree USING (inode)",
         )?;
-        let (mut rows, mut nodes) = (query.query([])?, BTreeMap::new());
+        let mut rows = query.query([])?;
+        let mut nodes = BTreeMap::new();
         while let Some(row) = rows.next()? {
             let number = |column| row.get(column).map(i64::cast_unsigned);
             let data: Option<Vec<u8>> = row.get(6)?;

@@ -277,7 +277,8 @@ impl Tree {
         if end > FILE_LIMIT {
             return Err(Errno::EFBIG);
         }
-        let (start, end) = (to_index(offset)?, to_index(end)?);
+        let start = to_index(offset)?;
+        let end = to_index(end)?;
         let content = self.content(path)?;
         if content.len() < end {
             content.resize(end, 0);

@@ -77,7 +77,9 @@ impl Reassembly {
         if head[..4] != MAGIC {
             return None;
         }
-        let (number, index, count) = (field(4)?, field(8)?, field(12)?);
+        let number = field(4)?;
+        let index = field(8)?;
+        let count = field(12)?;
         if index == 0 {
             self.0.insert(from, Partial { number, next: 0, bytes: Vec::new() });
         }
@@ -121,7 +123,8 @@ mod tests {
 
     #[test]
     fn fragments_of_two_senders_do_not_mix() {
-        let (one, two) = (big(1).pieces(1).unwrap(), big(2).pieces(1).unwrap());
+        let one = big(1).pieces(1).unwrap();
+        let two = big(2).pieces(1).unwrap();
         let mut reassembly = Reassembly::default();
         let mut done = Vec::new();
         for (first, second) in one.iter().zip(&two) {

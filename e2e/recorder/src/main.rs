@@ -46,7 +46,9 @@ fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
     let (sink, lines) = Sink::new();
     sink.record(Event::Started);
-    let (quorum_sink, cmap_sink, timer_sink) = (sink.clone(), sink.clone(), sink.clone());
+    let quorum_sink = sink.clone();
+    let cmap_sink = sink.clone();
+    let timer_sink = sink.clone();
     thread::spawn(move || report_alive(&timer_sink));
     thread::spawn(move || quorum::watch(&quorum_sink));
     thread::spawn(move || cmap::watch(&cmap_sink));

@@ -42,7 +42,8 @@ fn the_chart_has_the_workspace_version_which_is_above_the_previous_release() -> 
         let image = pod(&objects)?["containers"][0]["image"].as_str().context("no image")?;
         Ok(image.rsplit_once(':').context("the image has no tag")?.1.to_owned())
     };
-    let (previous, present) = (image_tag(&Previous::chart())?, image_tag(&chart::folder())?);
+    let previous = image_tag(&Previous::chart())?;
+    let present = image_tag(&chart::folder())?;
     ensure!(present == env!("CARGO_PKG_VERSION"), "Chart.yaml has {present}, unlike Cargo.toml");
     let mut compare = Command::new("dpkg");
     compare.args(["--compare-versions", &present, "gt", &previous]);
@@ -146,7 +147,8 @@ fn pods_are_always_restricted_and_probed() -> Result<()> {
         let objects = objects(values)?;
         let pod = pod(&objects)?;
         let container = &pod["containers"][0];
-        let (of_pod, own) = (&pod["securityContext"], &container["securityContext"]);
+        let of_pod = &pod["securityContext"];
+        let own = &container["securityContext"];
         ensure!(of_pod["runAsNonRoot"] == true && of_pod["runAsUser"] == 65532, "{of_pod}");
         ensure!(of_pod["seccompProfile"]["type"] == "RuntimeDefault", "{of_pod}");
         ensure!(own["allowPrivilegeEscalation"] == false, "{own}");
@@ -211,7 +213,8 @@ fn aggregated_roles_cannot_create_changes_or_write_a_status() -> Result<()> {
         }
         seen += 1;
         for rule in role["rules"].as_array().into_iter().flatten() {
-            let (resources, verbs) = (rule["resources"].to_string(), rule["verbs"].to_string());
+            let resources = rule["resources"].to_string();
+            let verbs = rule["verbs"].to_string();
             ensure!(!resources.contains('/') && !rule.to_string().contains('*'), "{rule}");
             ensure!(!resources.contains("pvechanges") || !verbs.contains("create"), "{rule}");
             let approves = verbs.contains("approve");
@@ -301,7 +304,8 @@ fn the_production_overlay_matches_the_chart() -> Result<()> {
     let production = chart::read(&chart::kustomized("overlays/production")?)?;
     let helm = objects(&[&ALL[1..5], &["--set=replicas=2"]].concat())?;
     for object in &helm {
-        let (kind, name) = (&object["kind"], &object["metadata"]["name"]);
+        let kind = &object["kind"];
+        let name = &object["metadata"]["name"];
         let same = |other: &&Value| other["kind"] == *kind && other["metadata"]["name"] == *name;
         let other = production.iter().find(same).with_context(|| format!("no {kind} {name}"))?;
         for part in ["spec", "data", "rules", "subjects", "roleRef"] {
@@ -352,7 +356,8 @@ fn the_examples_for_flux_and_argo_cd_install_the_same() -> Result<()> {
         let found = applications.iter().find(|object| object["metadata"]["name"] == name);
         found.map(|object| &object["spec"]).with_context(|| format!("no Application {name}"))
     };
-    let (operator, pve) = (&application("pvecm-operator")?["source"], application("pve")?);
+    let operator = &application("pvecm-operator")?["source"];
+    let pve = application("pve")?;
     let release = &find(&flux, "HelmRelease")?["spec"];
     ensure!(operator["path"] == release["chart"]["spec"]["chart"], "the charts differ");
     ensure!(operator["helm"]["valuesObject"] == release["values"], "the values differ");

@@ -265,7 +265,8 @@ impl<'lab> ControlPlane<'lab> {
     }
 
     fn start_process(&self, name: &str, argv: Vec<String>, outside: bool) -> Result<()> {
-        let (name, log) = (name.to_owned(), self.lab.log(name));
+        let log = self.lab.log(name);
+        let name = name.to_owned();
         // `cargo xtask test` tunes Go's garbage collector.
         let env = std::env::vars().filter(|(name, _)| name == "GOGC").collect();
         self.supervisor.start(&Process { name, argv, env, log, outside })

@@ -145,7 +145,8 @@ fn stage_progress(host: &PveHost, change: i64) -> Option<String> {
 /// Describes the state of a host's corosync.
 fn running(host: &PveHost) -> Option<String> {
     let status = host.status.as_ref()?;
-    let (quorum, running) = (status.quorum.as_ref()?, status.running.as_ref()?);
+    let quorum = status.quorum.as_ref()?;
+    let running = status.running.as_ref()?;
     let quorate = if quorum.quorate { "quorate" } else { "not quorate" };
     let votes = format!("{} of {} votes", quorum.total_votes, quorum.expected_votes);
     Some(format!("corosync runs config version {}, {quorate} with {votes}", running.config_version))

@@ -102,6 +102,7 @@ fn stanzas(layout: Option<Layout>, address: &str) -> String {
 }
 
 fn vlan_stanza(network: u8) -> String {
-    let (name, vlan) = (format!("net{network}"), 20 + network);
+    let name = format!("net{network}");
+    let vlan = 20 + network;
     format!("auto {name}\niface {name} inet manual\n\tvlan-id {vlan}\n\tvlan-raw-device vmbr0\n\n")
 }

@@ -59,7 +59,8 @@ pub fn remember_guests(lab: &StateDir, host: &Host<'_>) -> Result<()> {
 
 /// Checks that a node sees the remembered guests of all these nodes, and those that HA manages.
 pub(super) fn compare(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Result<()> {
-    let (present, under_ha) = (seen_by(node, nodes)?, ha::resources(node)?);
+    let present = seen_by(node, nodes)?;
+    let under_ha = ha::resources(node)?;
     for (id, before) in remembered(lab)? {
         let may_move = under_ha.contains(&id);
         if !may_move && !nodes.iter().any(|node| node.host.name() == before.host) {
@@ -79,7 +80,8 @@ pub(super) fn compare(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Re
 /// Checks that a node runs only guests whose configuration it has, and all of those that ran before.
 /// /etc/pve has each ID once, so no guest runs twice if all nodes pass.
 pub(super) fn check_processes(lab: &StateDir, node: &Node<'_>) -> Result<()> {
-    let (own, running) = (seen_by(node, std::slice::from_ref(node))?, running_on(node)?);
+    let own = seen_by(node, std::slice::from_ref(node))?;
+    let running = running_on(node)?;
     for id in &running {
         ensure!(own.contains_key(id), "{id} runs here, but this node lacks its configuration");
     }

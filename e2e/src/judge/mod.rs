@@ -70,7 +70,8 @@ fn findings_on(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Vec<Strin
 
 /// Writes a file on one node, and reads it on all.
 fn write_is_shared(writer: &Node<'_>, nodes: &[Node<'_>]) -> Result<()> {
-    let (file, text) = (format!("judge-{}", writer.name), jiff::Timestamp::now().to_string());
+    let file = format!("judge-{}", writer.name);
+    let text = jiff::Timestamp::now().to_string();
     // A file on the bare mount point would keep pmxcfs from starting.
     writer.host.sh(&format!("cd /etc/pve; test -L local; printf {text} > {file}"))?;
     let seen = nodes.iter().try_for_each(|reader| {

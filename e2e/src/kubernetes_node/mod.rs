@@ -71,7 +71,8 @@ pub struct KubernetesNode {
 impl KubernetesNode {
     /// Starts a node that has this image archive, and waits until it is ready. Needs `micromamba`.
     pub fn start(name: &str, family: Family, image: &Path) -> Result<Self> {
-        let (kubernetes, runtime) = (conda::kubernetes_node()?, debian::unpacked(&RUNTIME)?);
+        let kubernetes = conda::kubernetes_node()?;
+        let runtime = debian::unpacked(&RUNTIME)?;
         let state = StateDir::of(name)?;
         let supervisor = start_supervisor(&state, Life { bound: true, way_out: false })?;
         let node = Self { state, supervisor };
@@ -113,7 +114,8 @@ impl KubernetesNode {
     fn boot(&self, env: BTreeMap<String, String>) -> Result<()> {
         let directory = format!("--chdir={}", self.state.path().display());
         let argv = ["env", &directory, "bash", "isolate.sh"].map(str::to_owned).into();
-        let (name, log) = (PROCESS.to_owned(), self.state.log(PROCESS));
+        let name = PROCESS.to_owned();
+        let log = self.state.log(PROCESS);
         self.supervisor.start(&Process { name, argv, env, log, outside: false })?;
         let kubectl = tools::path(Tool::Kubectl)?;
         wait_until(READY_WITHIN, "the node to be ready", || {

@@ -12,7 +12,8 @@ use crate::lab::Lab;
 pub(super) fn check(lab: &Lab) -> Result<()> {
     for cluster in ready_clusters(lab)? {
         let Some(hosts) = running_hosts(lab, &cluster) else { continue };
-        let (name, uid) = (&cluster["metadata"]["name"], &cluster["metadata"]["uid"]);
+        let name = &cluster["metadata"]["name"];
+        let uid = &cluster["metadata"]["uid"];
         let Err(findings) = judge::examine(lab.state(), &hosts) else {
             println!("{}: the judge finds that {name} works", lab.state().name());
             continue;

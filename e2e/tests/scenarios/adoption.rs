@@ -212,7 +212,8 @@ fn reported(lab: &Lab, hosts: u8) -> Result<()> {
         let object = get(lab, &["pvehost", host.name()])?;
         let status = &object["status"];
         let members = status["membership"]["members"].as_array().map_or(0, Vec::len);
-        let (files, quorum) = (&status["files"], &status["quorum"]["quorate"]);
+        let files = &status["files"];
+        let quorum = &status["quorum"]["quorate"];
         let same = files["pmxcfs"]["digest"] == files["disk"]["digest"];
         let runs = status["running"]["configVersion"] == 7 && status["pmxcfs"]["writable"] == true;
         let is_complete = members == usize::from(hosts) && *quorum == true && same && runs;
@@ -281,7 +282,8 @@ pub fn each_survives_a_restart(
 ) -> Result<()> {
     let joined = format!("corosync-quorumtool -s | grep '^Nodes: *{}$' && {WRITES}", nodes.len());
     for node in nodes {
-        let (host, began) = (lab.host(node)?, now_ms());
+        let host = lab.host(node)?;
+        let began = now_ms();
         host.run(&["systemctl", "restart", "corosync"])?;
         wait_until(SOON, &format!("{node} to rejoin"), || {
             host.sh(&joined).map_err(|error| format!("{error:#}"))

@@ -32,7 +32,8 @@ const SOON: Duration = Duration::from_secs(120);
 #[ignore = "runs with cargo xtask test --all"]
 fn both_units_stay_below_their_limits_with_full_histories() -> Result<()> {
     let lab = lab("memory")?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     move_link(&lab, "10.50.0.0/24")?;
     move_link(&lab, "10.51.0.0/24")?;
     add_histories(&lab)?;
@@ -62,7 +63,8 @@ fn add_histories(lab: &Lab) -> Result<()> {
     let mut template = changes(lab)?.pop().context("there is no change")?;
     enlarge(&mut template);
     let copy = |index: usize| {
-        let (cluster, number) = (format!("other{}", index / HISTORY), index % HISTORY + 1);
+        let cluster = format!("other{}", index / HISTORY);
+        let number = index % HISTORY + 1;
         let mut change = template.clone();
         change["metadata"] = json!({"name": format!("{cluster}-{number}"), "namespace": "pve"});
         change["spec"]["clusterRef"] = json!({"name": cluster, "uid": cluster});
@@ -138,8 +140,8 @@ impl Peak {
         unit: &'static str,
         work: impl FnOnce() -> Result<()>,
     ) -> Result<Self> {
-        let (processes, is_done) =
-            (format!("/proc/{}/root/proc", host.leader()?), AtomicBool::new(false));
+        let processes = format!("/proc/{}/root/proc", host.leader()?);
+        let is_done = AtomicBool::new(false);
         thread::scope(|scope| {
             let sampler = scope.spawn(|| {
                 let mut peak = Self { unit, ..Self::default() };

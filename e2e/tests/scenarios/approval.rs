@@ -21,7 +21,8 @@ const SOON: Duration = Duration::from_secs(30);
 #[test]
 fn a_change_waits_for_an_authorised_approver() -> Result<()> {
     let lab = formed("approve")?;
-    let (before, began) = (current_conf(&lab)?, now_ms());
+    let before = current_conf(&lab)?;
+    let began = now_ms();
     apply(&lab, &editors())?;
     let editor = account(&lab, "editor", "Role", "editor")?;
     let approver = account(&lab, "approver", "ClusterRole", "pvecm-operator-approver")?;

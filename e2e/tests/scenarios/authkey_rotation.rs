@@ -49,8 +49,8 @@ fn rotates_the_authkey_without_leaking_it() -> Result<()> {
             "{host} says {reported}, not {status}"
         );
         ensure!(reported["generation"] == 1, "{host} says {reported}");
-        let (running, version) =
-            (cmap(&lab, host, "totem.config_version")?, &cluster["status"]["configVersion"]);
+        let running = cmap(&lab, host, "totem.config_version")?;
+        let version = &cluster["status"]["configVersion"];
         let runs_it = running.parse::<i64>().is_ok_and(|running| *version == running);
         ensure!(runs_it, "{host} runs {running}, not {version}");
     }
@@ -63,7 +63,8 @@ fn rotates_the_authkey_without_leaking_it() -> Result<()> {
 fn rotation_survives_an_agent_killed_before_the_reload() -> Result<()> {
     let lab = formed("keykill")?;
     for (generation, host) in (1..).zip(HOSTS) {
-        let (before, began) = (one_key(&lab)?, now_ms());
+        let before = one_key(&lab)?;
+        let began = now_ms();
         let kill = "set -e; old=$(sha256sum < /etc/corosync/authkey)
             until [ \"$(sha256sum < /etc/corosync/authkey)\" != \"$old\" ]; do :; done
             systemctl kill --signal=KILL pvecm-agent";
@@ -141,7 +142,8 @@ fn a_node_that_reloads_late_stays_a_member() -> Result<()> {
         let is_old = n1.sh("test $(ps -o etimes= -C corosync) -ge 8");
         is_old.map(drop).map_err(|error| format!("{error:#}"))
     })?;
-    let (began, before) = (now_ms(), link_failures(&lab)?);
+    let began = now_ms();
+    let before = link_failures(&lab)?;
     want_generation(&lab, 1)?;
 
     assert_undisturbed(&lab, began)?;

@@ -39,7 +39,8 @@ fn moves_a_link_while_a_host_is_away_and_defers_vote_changes() -> Result<()> {
     );
 
     lab.host("n3")?.crash()?;
-    let (off, clock) = (now_ms(), Instant::now());
+    let off = now_ms();
+    let clock = Instant::now();
     moved_without_n3(&lab, "10.52.0.0/24")?;
     println!("moved without n3 {:.1} s after it lost power", clock.elapsed().as_secs_f64());
     for host in PRESENT {
@@ -106,7 +107,8 @@ fn an_away_host_may_return_in_any_stage_of_a_link_move() -> Result<()> {
     for stage in 1..=3_i64 {
         lab.host("n3")?.crash()?;
         is_away(&lab)?;
-        let (from, known) = (now_ms(), changes(&lab)?.len());
+        let from = now_ms();
+        let known = changes(&lab)?.len();
         let network = ["10.52.0.0/24", "10.50.0.0/24"][usize::from(stage % 2 == 0)];
         apply(&lab, &with_links(&json!([{"number": 0, "network": network}])))?;
         wait_until(LONG, &format!("stage {stage} to begin"), || {
@@ -214,7 +216,8 @@ fn ended(lab: &Lab) -> Result<usize> {
 }
 
 fn quorate_and_writable(lab: &Lab, host: &str, from: u64) -> Result<()> {
-    let (record, until) = (record(lab, host)?, now_ms());
+    let record = record(lab, host)?;
+    let until = now_ms();
     let lost = record.quorum_gaps(from, until);
     ensure!(lost.is_empty(), "{host} lost quorum: {lost:?}");
     let read_only = record.read_only_gaps(from, until);

@@ -27,7 +27,8 @@ const BRACE: &str = "0,/^}/{/^}/d}";
 #[ignore = "runs with cargo xtask test --all"]
 fn the_running_configuration_is_restored() -> Result<()> {
     let lab = formed("badedit")?;
-    let (began, good) = (now_ms(), settings(&lab)?);
+    let began = now_ms();
+    let good = settings(&lab)?;
     let edits = [
         ("an address changed in place", through_pmxcfs(&[NEXT, ADDRESS])),
         ("a dropped brace", through_pmxcfs(&[NEXT, BRACE])),
@@ -76,7 +77,8 @@ fn the_running_configuration_is_restored() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn a_member_that_is_locked_out_is_brought_back() -> Result<()> {
     let lab = formed("lockout")?;
-    let (began, good) = (now_ms(), settings(&lab)?);
+    let began = now_ms();
+    let good = settings(&lab)?;
     let key = lab.host("n1")?.sh(&format!("base64 -w0 {KEY}"))?;
     let faults = [
         ("a syntax error on its disk", on_disk(&[BRACE])),
@@ -124,7 +126,8 @@ fn run(lab: &Lab, script: &str) -> Result<String> {
 
 /// Runs a script and waits for the repair. Returns the digest that the script printed.
 fn repaired(lab: &Lab, what: &str, script: &str, approves: bool) -> Result<Option<String>> {
-    let (began, count) = (Instant::now(), changes(lab)?.len());
+    let began = Instant::now();
+    let count = changes(lab)?.len();
     let printed = run(lab, script)?;
     if approves {
         approve(lab).context(what.to_owned())?;
@@ -137,7 +140,8 @@ fn repaired(lab: &Lab, what: &str, script: &str, approves: bool) -> Result<Optio
         }
     })?;
     for change in &changes(lab)?[count..] {
-        let (summary, outcome) = (&change["spec"]["plan"]["summary"], &change["status"]["outcome"]);
+        let summary = &change["spec"]["plan"]["summary"];
+        let outcome = &change["status"]["outcome"];
         println!("{what}: {summary}: {outcome} within {:.0} s", began.elapsed().as_secs_f64());
     }
     Ok(printed.split_whitespace().next().map(str::to_owned))

@@ -32,7 +32,10 @@ fn updates_an_outdated_host_and_blocks_removed_hosts_at_boot() -> Result<()> {
     trust_each_other(&lab)?;
     pause(&lab)?;
     let [n1, n3, n4, n5] = ["n1", "n3", "n4", "n5"].map(|name| lab.host(name));
-    let (n1, n3, n4, n5) = (n1?, n3?, n4?, n5?);
+    let n1 = n1?;
+    let n3 = n3?;
+    let n4 = n4?;
+    let n5 = n5?;
     let began = now_ms();
     n5.power_off()?;
     wait_votes(&n1, (6, 5))?;
@@ -93,7 +96,9 @@ fn lets_in(lab: &Lab, host: &Host<'_>) -> Result<()> {
 /// them of their removal. At the second, no member is reachable, and the stored answer blocks
 /// corosync's start.
 fn removed_hosts_are_blocked(lab: &Lab) -> Result<()> {
-    let (n3, n4, booted) = (lab.host("n3")?, lab.host("n4")?, now_ms());
+    let n3 = lab.host("n3")?;
+    let n4 = lab.host("n4")?;
+    let booted = now_ms();
     assert_start_blocked(&[&n3, &n4], "with a survivor in reach")?;
     let staying = ["n1", "n2", "n5"];
     for host in staying {
@@ -117,7 +122,8 @@ fn repairs_an_outdated_corosync_and_allows_a_cold_start() -> Result<()> {
     let lab = formed("outrun")?;
     trust_each_other(&lab)?;
     pause(&lab)?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     n3.run(&["systemctl", "mask", "pvecm-agent-gate"])?;
     n3.power_off()?;
     edit(&n1, |text| text.replace("totem {\n", "totem {\n  token: 4000\n"))?;
@@ -156,7 +162,8 @@ fn a_repeated_check_unblocks_a_host_that_is_listed_again() -> Result<()> {
     let lab = formed("relisted")?;
     trust_each_other(&lab)?;
     pause(&lab)?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     let all = n1.run(&["cat", PVE])?;
     n3.power_off()?;
     wait_votes(&n1, (3, 2))?;
@@ -231,8 +238,11 @@ fn move_link(lab: &Lab, n1: &Host<'_>) -> Result<()> {
 
 /// Boots n5 and checks that it joins with one membership change and no reload.
 fn comes_back(lab: &Lab, how: &str, all: Votes) -> Result<()> {
-    let (n1, n5) = (lab.host("n1")?, lab.host("n5")?);
-    let (from, reloads, power) = (now_ms(), reloads(&n1)?, Instant::now());
+    let n1 = lab.host("n1")?;
+    let n5 = lab.host("n5")?;
+    let from = now_ms();
+    let reloads = reloads(&n1)?;
+    let power = Instant::now();
     n5.boot()?;
     wait_votes(&n1, all)?;
     println!("{how}: joined {:.1} s after power-on", power.elapsed().as_secs_f64());

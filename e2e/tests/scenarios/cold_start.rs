@@ -17,7 +17,8 @@ const LONG: Duration = Duration::from_secs(90);
 #[ignore = "runs with cargo xtask test --all"]
 fn changes_wait_for_the_last_host_after_a_power_cut() -> Result<()> {
     let lab = formed("cold")?;
-    let (file, known) = (current_conf(&lab)?, changes(&lab)?.len());
+    let file = current_conf(&lab)?;
+    let known = changes(&lab)?.len();
     HOSTS.iter().try_for_each(|name| lab.host(name)?.crash())?;
     wait_condition(&lab, "HostsConnected", "False", "no heartbeat from n1, n2, n3")?;
     let prefers = json!([{"number": 0, "network": "10.50.0.0/24", "priority": 20}]);
@@ -58,7 +59,8 @@ fn changes_wait_for_the_last_host_after_a_power_cut() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn the_cluster_returns_in_any_boot_order_without_the_api_server() -> Result<()> {
     let lab = formed("coldorder")?;
-    let (file, known) = (current_conf(&lab)?, changes(&lab)?.len());
+    let file = current_conf(&lab)?;
+    let known = changes(&lab)?.len();
     lab.operator()?.kill()?;
     lab.control_plane()?.stop_api_server()?;
     for order in [["n1", "n2", "n3"], ["n2", "n3", "n1"], ["n3", "n1", "n2"]] {

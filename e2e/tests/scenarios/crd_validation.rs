@@ -31,7 +31,8 @@ fn columns_show_health_and_a_waiting_change(lab: &Lab, cases: &[Case]) -> Result
     };
     let problem =
         |code: &str, severity: &str| json!({"code": code, "severity": severity, "headline": ""});
-    let (ready, risk) = (condition("Ready", "True", "AsWanted"), problem("SingleLink", "Risk"));
+    let ready = condition("Ready", "True", "AsWanted");
+    let risk = problem("SingleLink", "Risk");
     let healthy = json!({"conditions": [ready, condition("Healthy", "True", "AsWanted")], "problems": [risk]});
     let unhealthy = json!({
         "conditions": [ready, condition("Healthy", "False", "FilesDeleted")],

@@ -66,7 +66,8 @@ fn certificate_changes_at_a_reload(host: &Host<'_>) -> Result<()> {
 fn the_firewall_admits_corosync_the_local_network_and_its_rules() -> Result<()> {
     const OWN_RULE: &str = "INPUT -p tcp --dport 9 -j DROP";
     let lab = cluster("firewall")?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     let enable = |rest: &str| {
         n1.write_file(CLUSTER_FW, format!("[OPTIONS]\nenable: 1\n{rest}").as_bytes(), 0o640)
     };

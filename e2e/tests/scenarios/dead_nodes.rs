@@ -25,7 +25,8 @@ fn removes_a_dead_host_once_it_is_unreachable_and_rotates_the_authkey() -> Resul
     apply(&lab, &of(&["n1", "n2", "n3"]))?;
     wait_ready(&lab, LONG)?;
     trust_each_other(&lab)?;
-    let (began, known) = (now_ms(), changes(&lab)?.len());
+    let began = now_ms();
+    let known = changes(&lab)?.len();
     let n3 = lab.host("n3")?;
     n3.sh(&format!("mkdir -p {NODES}/n3/qemu-server && echo 'name: web' >{NODES}/n3/{GUEST}"))?;
     declare(&lab)?;

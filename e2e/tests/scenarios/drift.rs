@@ -70,7 +70,8 @@ fn report_mode_keeps_edits_and_correction_waits_for_a_foreign_lock() -> Result<(
     let events = watch_drift(&lab)?;
     apply(&lab, &spec("Report"))?;
     wait_ready(&lab, SOON)?;
-    let (began, count) = (now_ms(), changes(&lab)?.len());
+    let began = now_ms();
+    let count = changes(&lab)?.len();
 
     let edited = edit_through_pmxcfs(&lab, "token: 4000", "token: 3500")?;
     shown(&events, edited, "through /etc/pve", "totem.token", &HOSTS, Some("4000"))?;

@@ -25,8 +25,8 @@ fn a_host_reconnects_after_losing_its_token_ca_or_pvehost() -> Result<()> {
     let (output, is_healthy) = doctor(&lab, "n1")?;
     println!("{output}");
     ensure!(is_healthy, "something is wrong with a healthy host:\n{output}");
-    let (own, given) =
-        (lab.host("n1")?.run(&["cat", TOKEN])?, lab.host("n1")?.run(&["cat", BOOTSTRAP])?);
+    let own = lab.host("n1")?.run(&["cat", TOKEN])?;
+    let given = lab.host("n1")?.run(&["cat", BOOTSTRAP])?;
     ensure!(!given.contains(own.trim()), "the agent has not renewed the token that it was given");
     rejects_another_hosts_file(&lab)?;
     verifies_the_tls_server_name(&lab)?;

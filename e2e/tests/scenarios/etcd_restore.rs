@@ -43,7 +43,8 @@ fn an_etcd_restore_does_not_revert_the_hosts() -> Result<()> {
     wait_ready(&lab, SOON)?;
     apply(&lab, &spec_with(12, "Automatic"))?;
     wait_ready(&lab, SOON)?;
-    let (text, newest) = (current_conf(&lab)?, number(changes(&lab)?.last())?);
+    let text = current_conf(&lab)?;
+    let newest = number(changes(&lab)?.last())?;
     ensure!(text.contains("knet_link_priority: 12"), "{text}");
     lab.etcd()?.grow_older(HOURS)?;
 

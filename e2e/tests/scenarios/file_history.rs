@@ -35,7 +35,8 @@ fn a_lost_guest_and_a_deleted_directory_come_back() -> Result<()> {
     no_content_has_left_the_hosts(&lab)?;
     repair(&lab, &[("n1", 100), ("n3", 300)])?;
 
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     n1.sh("cd /etc/pve; mkdir -p nodes/old/lxc nodes/old/qemu-server; echo 'dir: local' > storage.cfg
            for id in $(seq 500 549); do echo \"memory: $id\" > nodes/old/qemu-server/$id.conf; done")?;
     let digest =
@@ -57,7 +58,9 @@ fn a_lost_guest_and_a_deleted_directory_come_back() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn guests_that_were_deleted_or_migrated_during_an_absence_stay_so() -> Result<()> {
     let lab = cluster(Options::scenario("history-away"))?;
-    let (n1, n2, n3) = (lab.host("n1")?, lab.host("n2")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let n3 = lab.host("n3")?;
     // n3 misses the creation of the guests, and n1 their deletion and migration.
     n3.power_off()?;
     [100, 101].into_iter().try_for_each(|id| create_guest(&lab, "n1", id))?;
@@ -174,7 +177,8 @@ fn configuration(id: u32) -> String {
 /// Creates a guest as Proxmox VE does, and waits until the agent has recorded it.
 fn create_guest(lab: &Lab, name: &str, id: u32) -> Result<()> {
     wait_for(lab, name, WRITES)?;
-    let (path, text) = (format!("/etc/pve/local/qemu-server/{id}.conf"), configuration(id));
+    let path = format!("/etc/pve/local/qemu-server/{id}.conf");
+    let text = configuration(id);
     lab.host(name)?.sh(&format!("printf '{text}' > {path}.tmp.1; mv {path}.tmp.1 {path}"))?;
     // The commands would record it themselves.
     wait_for(lab, name, &format!("grep -aq 'memory: {id}' /var/lib/pvecm-agent/history.db"))

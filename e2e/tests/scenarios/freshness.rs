@@ -154,7 +154,10 @@ fn measure(lab: &Lab, expected: &Expected, fail: impl FnOnce() -> Result<()>) ->
         let threads = checks.map(|check| scope.spawn(move || time(check)));
         threads.map(|thread| thread.join().expect("a check does not panic"))
     });
-    let (corosync, status, metrics, whatif) = (corosync?, status?, metrics?, whatif?);
+    let corosync = corosync?;
+    let status = status?;
+    let metrics = metrics?;
+    let whatif = whatif?;
     println!(
         "{} failed: corosync {corosync:.1?}, status {status:.1?}, metrics {metrics:.1?}, whatif \
          {whatif:.1?}",

@@ -21,7 +21,8 @@ const SOON: Duration = Duration::from_secs(90);
 #[ignore = "runs with cargo xtask test --all"]
 fn changes_the_ip_version_with_an_approved_outage() -> Result<()> {
     let lab = formed("outage")?;
-    let (before, file) = (daemons(&lab)?, current_conf(&lab)?);
+    let before = daemons(&lab)?;
+    let file = current_conf(&lab)?;
     ensure!(file.contains("ip_version: ipv4-6"), "{file}");
     want_ipv4(&lab)?;
     let message = wait_approval_request(&lab)?;
@@ -34,7 +35,8 @@ fn changes_the_ip_version_with_an_approved_outage() -> Result<()> {
     ensure!(current_conf(&lab)? == file, "written before it was approved");
     ensure!(daemons(&lab)? == before, "stopped before it was approved");
 
-    let (began, clock) = (now_ms(), Instant::now());
+    let began = now_ms();
+    let clock = Instant::now();
     ask(&lab, &["approve", CLUSTER])?;
     wait_ready(&lab, SOON)?;
     println!("ready {:.1} s after the approval", clock.elapsed().as_secs_f64());

@@ -79,7 +79,8 @@ fn enrols_a_host_of_git(git: &Git<'_>) -> Result<()> {
 }
 
 fn gains_a_link_at_the_second_try(git: &Git<'_>) -> Result<()> {
-    let (lab, cluster) = (git.lab, two_links());
+    let lab = git.lab;
+    let cluster = two_links();
     lab.host("n3")?.block_udp(Network::Net1)?;
     git.apply(&cluster)?;
     wait_written(lab)?;

@@ -43,7 +43,9 @@ const FILES: [(&str, &str); 4] = [
 #[ignore = "runs with cargo xtask test --all"]
 fn a_host_joins_with_its_guests_once_the_conflicts_are_gone() -> Result<()> {
     let lab = pair_and_joiner("import")?;
-    let (n2, n3, began) = (lab.host("n2")?, lab.host("n3")?, now_ms());
+    let n2 = lab.host("n2")?;
+    let n3 = lab.host("n3")?;
+    let began = now_ms();
     let taken = "/etc/pve/nodes/n2/qemu-server/101.conf";
     write(&n2, taken, "name: theirs\n")?;
     write(&n2, "/etc/pve/storage.cfg", &format!("{DEFAULTS}dir: tank\n\tpath /tank\n"))?;
@@ -164,7 +166,8 @@ fn wait_reported(lab: &Lab, host: &str, field: &str, expected: &Value) -> Result
 fn wait_asked(lab: &Lab) -> Result<String> {
     wait_until(LONG, "a change to wait for approval", || {
         let fetch = |kind| get(lab, &[kind]).map_err(|error| format!("{error:#}"));
-        let (clusters, changes) = (fetch("pveclusters")?, fetch("pvechanges")?);
+        let clusters = fetch("pveclusters")?;
+        let changes = fetch("pvechanges")?;
         let clusters = clusters["items"].as_array().into_iter().flatten();
         let plans: String =
             clusters.map(|it| it["status"]["plan"]["sentence"].to_string()).collect();
@@ -214,7 +217,8 @@ fn assert_imported(lab: &Lab) -> Result<()> {
 
 /// Checks that n3 has its own database with its guests, and that the cluster has none of its files.
 fn assert_not_joined(lab: &Lab) -> Result<()> {
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     let script = format!(
         "grep -qx n3 /etc/pve/own && touch /etc/pve/own && ! test -e /etc/corosync/corosync.conf \
          && ! test -e {STAGED}"

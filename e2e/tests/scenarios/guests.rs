@@ -17,7 +17,9 @@ const REPORTED_WITHIN: Duration = Duration::from_secs(75);
 #[test]
 fn a_running_guest_survives_restores_and_the_deletion_of_its_directory() -> Result<()> {
     let lab = formed("guests")?;
-    let (n1, n2, n3) = (lab.host("n1")?, lab.host("n2")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let n3 = lab.host("n3")?;
     n2.sh("qm create 101 --name web; qm start 101")?;
     n3.sh("pct create 301 --hostname db; pct start 301")?;
     let before_migration = recorded_moment(&lab, "301")?;
@@ -47,7 +49,8 @@ fn a_running_guest_survives_restores_and_the_deletion_of_its_directory() -> Resu
 #[ignore = "runs with cargo xtask test --all"]
 fn a_restore_spares_a_locked_guest_and_a_new_guest_with_an_old_id() -> Result<()> {
     let lab = formed("guests-locks")?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     n2.sh("qm create 101 --cores 2; qm start 101")?;
     recorded_moment(&lab, "101")?;
     n2.sh("qm set 101 --cores 64")?;
@@ -120,7 +123,8 @@ fn a_restore_takes_back_settings_and_leaves_the_volumes() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn a_guest_that_runs_twice_is_reported_and_a_long_migration_is_not() -> Result<()> {
     let lab = formed("guests-twice")?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     n1.sh("qm create 101; qm start 101")?;
     let seconds = REPORTED_WITHIN.as_secs();
     n1.sh(&format!("STANDIN_TASK_SECONDS={seconds} qm migrate 101 n2 --online"))?;

@@ -281,7 +281,8 @@ fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
 /// The standalone n3 is the guide's machine with corosync-qdevice.
 /// `qdevice::external` tests that the `QDevice` votes with such a Secret.
 fn creates_a_certificate_secret(reader: &mut Reader<'_>) -> Result<()> {
-    let (w1, n3) = (reader.lab.host("w1")?, reader.lab.host("n3")?);
+    let w1 = reader.lab.host("w1")?;
+    let n3 = reader.lab.host("n3")?;
     copy(&w1, QNETD_STORE, "qnetd-cacert.crt", &n3)?;
     reader.types_on("n3", "certutil -i")?;
     reader.types_on("n3", "certutil -r")?;
@@ -313,7 +314,8 @@ fn loses_one_and_the_witness(reader: &mut Reader<'_>) -> Result<()> {
 }
 
 fn uninstalls(reader: &mut Reader<'_>) -> Result<()> {
-    let (n1, before) = (reader.lab.host("n1")?, on_disk(reader.lab, "n1")?);
+    let n1 = reader.lab.host("n1")?;
+    let before = on_disk(reader.lab, "n1")?;
     reader.types("delete pvecluster")?;
     reader.types("delete pvehost")?;
     reader.types_on("n1", "apt-mark")?;

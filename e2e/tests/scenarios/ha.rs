@@ -32,7 +32,8 @@ fn a_disruptive_change_waits_for_idle_ha_or_disarms_and_rearms_it() -> Result<()
     for (host, state) in [("n1", "Idle"), ("n2", "Active"), ("n3", "Idle")] {
         wait_ha(&lab, host, state)?;
     }
-    let (before, began) = (current_conf(&lab)?, now_ms());
+    let before = current_conf(&lab)?;
+    let began = now_ms();
 
     want_link_mode(&lab, "RoundRobin", "RequireIdle")?;
     let message = wait_stalled_with(&lab, "HaActive", &["n2"])?;

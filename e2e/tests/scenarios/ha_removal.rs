@@ -30,7 +30,8 @@ fn a_node_that_crashed_with_an_ha_guest_is_replaced_while_the_survivors_use_ha()
     let lab = formed("ha-replace")?;
     apply(&lab, &spec(&HOSTS, "Automatic"))?;
     ha::install(&lab)?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     ha::add_guest(&n1, 100)?;
     ha::add_guest(&n3, 300)?;
     n3.sh("echo 'cores: 1' >/etc/pve/nodes/n3/qemu-server/301.conf")?;
@@ -77,7 +78,8 @@ fn a_node_that_crashed_with_an_ha_guest_is_replaced_while_the_survivors_use_ha()
 fn a_leaving_crm_master_hands_over_and_its_status_stays_until_the_crm_forgets_it() -> Result<()> {
     let lab = formed("ha-master")?;
     ha::install(&lab)?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     ha::add_guest(&n1, 100)?;
     ha::make_master(&lab, "n3")?;
     wait_ha(&lab, "n3", "Active")?;
@@ -120,7 +122,8 @@ fn a_removal_that_is_interrupted_after_each_of_its_stages_resumes() -> Result<()
 
 /// Removes n3. Each interruption ends the open change, so that the operator has to plan the rest.
 fn remove_with_interruptions(lab: &Lab, after: &[&str]) -> Result<()> {
-    let (n1, marker) = (lab.host("n1")?, "/etc/pve/nodes/n3/marker");
+    let n1 = lab.host("n1")?;
+    let marker = "/etc/pve/nodes/n3/marker";
     n1.sh(&format!("mkdir -p /etc/pve/nodes/n3 && touch {marker}"))?;
     apply(lab, &spec(&["n1", "n2"], "Manual"))?;
     for summary in after {

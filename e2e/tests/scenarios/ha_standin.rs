@@ -14,7 +14,8 @@ const DEADLINE: Duration = Duration::from_secs(240);
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stopped_lrm_blocks_a_disarm_and_a_started_one_first_waits_for_its_lock() -> Result<()> {
     let lab = cluster("ha-lrm")?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     ha::add_guest(&n2, 100)?;
 
     n2.run(&["systemctl", "stop", "pve-ha-lrm"])?;
@@ -48,7 +49,8 @@ fn a_stopped_lrm_blocks_a_disarm_and_a_started_one_first_waits_for_its_lock() ->
 #[ignore = "runs with cargo xtask test --all"]
 fn a_crashed_master_is_replaced_its_guest_is_recovered_and_its_name_is_forgotten() -> Result<()> {
     let lab = cluster("ha-crash")?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     ha::add_guest(&n3, 100)?;
     ha::make_master(&lab, "n3")?;
     ensure!(ha::master(&n1)? == "n3");
@@ -82,7 +84,8 @@ fn the_master_fails_in_every_round_while_the_file_of_a_guest_to_recover_is_elsew
     const OWN: &str = "/etc/pve/nodes/n3/qemu-server/100.conf";
     const MOVED: &str = "/etc/pve/nodes/n2/qemu-server/100.conf";
     let lab = cluster("ha-moved")?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     ha::add_guest(&n3, 100)?;
     ha::make_master(&lab, "n1")?;
     n1.sh(&format!("mkdir -p $(dirname {MOVED}) && mv {OWN} {MOVED}"))?;
@@ -109,7 +112,8 @@ fn the_master_fails_in_every_round_while_the_file_of_a_guest_to_recover_is_elsew
 #[ignore = "runs with cargo xtask test --all"]
 fn a_guest_is_frozen_for_a_reboot_and_leaves_for_a_maintenance() -> Result<()> {
     let lab = cluster("ha-reboot")?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     ha::add_guest(&n2, 100)?;
     shut_down_for_reboot(&n2)?;
     wait_for_guest(&n1, "n2", "freeze")?;

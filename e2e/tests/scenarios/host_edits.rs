@@ -33,7 +33,8 @@ fn the_cluster_moves_to_another_subnet_and_gets_a_second_link() -> Result<()> {
     let installed = lab.host("n2")?.sh("cat /etc/network/interfaces")?;
     lab.host("n2")?.sh(GUEST)?;
     expect(&lab, "migration set --network 10.49.0.0/24 --yes", 0, &["Ready"])?;
-    let (began, clock) = (now_ms(), Instant::now());
+    let began = now_ms();
+    let clock = Instant::now();
     expect(
         &lab,
         MOVE,

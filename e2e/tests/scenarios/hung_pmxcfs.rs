@@ -16,7 +16,8 @@ const REPORTED_WITHIN: Duration = Duration::from_secs(15);
 #[ignore = "runs with cargo xtask test --all"]
 fn a_restart_of_pmxcfs_ends_the_hang_and_the_agent_continues() -> Result<()> {
     let lab = formed("hungpmxcfs")?;
-    let (n3, began) = (lab.host("n3")?, now_ms());
+    let n3 = lab.host("n3")?;
+    let began = now_ms();
     let agent = || n3.sh("systemctl show --property=MainPID pvecm-agent");
     let before = agent()?;
     freeze(&lab, "pve-cluster", "/etc/pve")?;
@@ -40,7 +41,8 @@ fn a_corosync_that_hangs_is_reported_until_it_answers() -> Result<()> {
 
 /// Stops the daemon of a unit on n3, and checks that the status and `doctor` name the source.
 fn freeze(lab: &Lab, unit: &str, source: &str) -> Result<()> {
-    let (n3, began) = (lab.host("n3")?, Instant::now());
+    let n3 = lab.host("n3")?;
+    let began = Instant::now();
     n3.sh(&format!("systemctl kill --signal=SIGSTOP {unit}"))?;
     // Like the LRM's status, this write hangs while it holds the kernel's lock of the directory.
     n3.sh("systemd-run --quiet touch /etc/pve/nodes/n3/blocked")?;

@@ -22,7 +22,8 @@ const LOG_MODULE: &str = "sub PVE::SafeSyslog::initlog {}\nsub PVE::Cluster::log
 #[ignore = "runs with cargo xtask test --all"]
 fn a_join_needs_root_login_a_local_name_and_a_certificate() -> Result<()> {
     let lab = lab("joinreq")?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     apply(&lab, &of(&["n1", "n2"]))?;
     wait_ready(&lab, LONG)?;
     n1.sh(&format!(

@@ -42,7 +42,8 @@ fn hosts_boot_and_form_a_cluster_from_a_manual_configuration() -> Result<()> {
 #[test]
 fn a_cut_cable_stops_both_directions_and_a_block_only_one() -> Result<()> {
     let lab = up(&plain("cut", 2))?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     for network in Network::ALL {
         ensure!(arrives(&n1, &n2, network)?, "n1 does not reach n2 on {network}");
     }
@@ -220,7 +221,8 @@ fn pinged(from: &Host<'_>, address: &str) -> Result<bool> {
 fn echo_requests(host: &Host<'_>) -> Result<u64> {
     let table = host.run(&["grep", "^Icmp:", "/proc/net/snmp"])?;
     let mut rows = table.lines().map(str::split_whitespace);
-    let (names, values) = (rows.next().context("no names")?, rows.next().context("no values")?);
+    let names = rows.next().context("no names")?;
+    let values = rows.next().context("no values")?;
     let found = names.zip(values).find(|(name, _)| *name == "InEchos");
     Ok(found.context("the kernel does not count echo requests")?.1.parse()?)
 }

@@ -61,7 +61,8 @@ int qb_hdb_handle_create(void *db, int size, void *handle) {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_agent_handles_colliding_cmap_trackers() -> Result<()> {
-    let (lab, library) = (lab("trackers")?, compile(ONE_NUMBER)?);
+    let lab = lab("trackers")?;
+    let library = compile(ONE_NUMBER)?;
     for host in lab.hosts() {
         host.write_file(LIBRARY, &library, 0o644)?;
         host.sh(&format!("echo LD_PRELOAD={LIBRARY} >>/etc/default/corosync"))?;
@@ -81,7 +82,8 @@ fn the_agent_handles_colliding_cmap_trackers() -> Result<()> {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn the_agent_creates_one_handle_at_a_time() -> Result<()> {
-    let (lab, library) = (lab("handles")?, compile(SLOW_CREATION)?);
+    let lab = lab("handles")?;
+    let library = compile(SLOW_CREATION)?;
     for host in lab.hosts() {
         host.write_file(LIBRARY, &library, 0o644)?;
         host.sh(&format!(

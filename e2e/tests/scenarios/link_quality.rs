@@ -24,7 +24,8 @@ fn refuses_packet_loss_a_low_mtu_and_duplicate_addresses() -> Result<()> {
     apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}])))?;
     wait_ready(&lab, SOON)?;
     let began = now_ms();
-    let (n3, stranger) = (lab.host("n3")?, lab.host("n4")?);
+    let n3 = lab.host("n3")?;
+    let stranger = lab.host("n4")?;
 
     let lossy = "INPUT -i net1 -m statistic --mode nth --every 20 --packet 0 -j DROP";
     n3.sh(&format!("iptables -A {lossy}"))?;
@@ -64,7 +65,8 @@ fn hosts_that_drop_ping_form_a_cluster_and_refuse_unfit_links() -> Result<()> {
     )?;
     apply(&lab, &with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}])))?;
     wait_ready(&lab, 2 * SOON)?;
-    let (began, n3) = (now_ms(), lab.host("n3")?);
+    let began = now_ms();
+    let n3 = lab.host("n3")?;
 
     let passing = "1400 bytes get through";
     for (network, iptables) in [("10.51.0.0/24", "iptables"), ("fd51::/64", "ip6tables")] {
@@ -211,7 +213,8 @@ fn refused_in(lab: &Lab, network: &str, words: &[&str]) -> Result<()> {
     let newest = || -> Result<i64> {
         Ok(changes(lab)?.last().and_then(|last| last["spec"]["number"].as_i64()).unwrap_or(0))
     };
-    let (before, known) = (conf_on_n1(lab)?, newest()?);
+    let before = conf_on_n1(lab)?;
+    let known = newest()?;
     let link0 = json!({"number": 0, "network": "10.50.0.0/24"});
     apply(lab, &with_links(&json!([link0, {"number": 1, "network": network}])))?;
     let ended = wait_until(SOON, "the change to end", || {

@@ -23,7 +23,8 @@ const CEPH: &str = "#!/bin/sh\necho \"$*\" > /root/asked\n\
 #[ignore = "runs with cargo xtask test --all"]
 fn a_rolling_reboot_of_five_nodes_survives_interruptions() -> Result<()> {
     let lab = formed_of("rolling", 5)?;
-    let (turns, began) = (tempfile::tempdir()?, now_ms());
+    let turns = tempfile::tempdir()?;
+    let began = now_ms();
     let mut each = start_each(&lab, turns.path(), &[])?;
     for name in FIVE {
         let turn = turns.path().join(name);

@@ -76,7 +76,8 @@ fn a_node_that_is_deleted_while_it_is_off_is_forgotten() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn the_cluster_cleans_up_after_a_manual_separation() -> Result<()> {
     let lab = formed("byhand")?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     n3.sh(&format!("mkdir -p $(dirname {GUEST}) && echo 'memory: 512' > {GUEST}"))?;
     n3.sh("systemctl stop pve-cluster corosync
            systemd-run --quiet --unit=local-mode --service-type=forking pmxcfs -l

@@ -176,7 +176,9 @@ fn the_first_node_keeps_quorum_when_a_joiner_does_not_start() -> Result<()> {
     let lab = lab_of("nostart", 2)?;
     apply(&lab, &of(&["n1"]))?;
     wait_ready(&lab, LONG)?;
-    let (n1, n2, began) = (lab.host("n1")?, lab.host("n2")?, now_ms());
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let began = now_ms();
     n2.run(&["systemctl", "mask", "corosync"])?;
     apply(&lab, &of(&["n1", "n2"]))?;
     let rolled_back = wait_until(LONG, "the join to be rolled back", || {

@@ -33,7 +33,8 @@ fn sets_changes_and_removes_the_migration_network() -> Result<()> {
 
 pub fn set_change_and_remove(lab: &Lab) -> Result<()> {
     let reported = watch_drift(lab)?;
-    let (began, corosync) = (now_ms(), current_conf(lab)?);
+    let began = now_ms();
+    let corosync = current_conf(lab)?;
     lab.host("n1")?.write_file("/root/datacenter.cfg", BY_HAND, 0o644)?;
     lab.host("n1")?.run(&["cp", "/root/datacenter.cfg", FILE])?;
 

@@ -126,7 +126,8 @@ fn panels() -> Result<Vec<(String, String)>> {
 
 /// Checks that every metric in an alert has values, and that no alert fires on a healthy cluster.
 fn every_alert_is_evaluated(prometheus: Prometheus<'_>) -> Result<()> {
-    let (expected, loaded) = (alerts()?, prometheus.alerts()?);
+    let expected = alerts()?;
+    let loaded = prometheus.alerts()?;
     ensure!(expected.len() == loaded.len(), "{} of {} are loaded", loaded.len(), expected.len());
     for rule in &loaded {
         let fine = rule["health"] == "ok" && rule["state"] == "inactive";
@@ -177,7 +178,8 @@ fn each_change_is_one_trace(lab: &Lab, spans: &Receiver<Span>) -> Result<()> {
     let mut received: Vec<Span> = Vec::new();
     for change in changes(lab)? {
         let uid = change["metadata"]["uid"].as_str().context("a change without a UID")?;
-        let (name, trace) = (&change["metadata"]["name"], uid.replace('-', ""));
+        let name = &change["metadata"]["name"];
+        let trace = uid.replace('-', "");
         let of_trace =
             wait_until(Duration::from_secs(20), &format!("the trace of {name}"), || {
                 received.extend(spans.try_iter());

@@ -34,11 +34,14 @@ fn work_without_a_server(lab: &Lab) -> Result<()> {
     let mut conf = plain(2, |n| format!("10.50.0.{n}\n    ring1_addr: 10.51.0.{n}"), "");
     conf = conf.replace("  ip_version", "  interface {\n    linknumber: 1\n  }\n  ip_version");
     form(lab, &PAIR, &conf)?;
-    let (n1, n2, n3) = (lab.host("n1")?, lab.host("n2")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let n3 = lab.host("n3")?;
     for host in [&n2, &n3] {
         host.sh(&format!("echo 'name: precious' > {GUEST}"))?;
     }
-    let (before, began) = (files(lab)?, now_ms());
+    let before = files(lab)?;
+    let began = now_ms();
     lab.on_every_host(|host| {
         host.write_file("/usr/sbin/sendmail", SENDMAIL.as_bytes(), 0o755)?;
         agents::put(host, &binaries::package()?)?;

@@ -79,7 +79,8 @@ fn plan_and_the_api_server_give_the_same_verdicts() -> Result<()> {
     let mut plan = Command::new(binaries::find("kubectl-pvecm")?);
     let offline = command::output_with_input(plan.args(["plan", "-f", "-"]), file.as_bytes())?;
 
-    let (mut accepted, mut disagreements) = (0, Vec::new());
+    let mut accepted = 0;
+    let mut disagreements = Vec::new();
     for (index, Sample { name, line }) in samples.iter().enumerate() {
         let server_accepts = server.stdout.contains(&format!(".pvecm.io/{name}\n"));
         let origin = format!("error: <stdin>:{}: ", 2 * index + 1);
@@ -184,7 +185,8 @@ fn variants(schema: &Value, field: &str) -> Vec<Value> {
         }
         (Some("integer"), _) => {
             let bound = |keyword: &str| schema[keyword].as_f64().unwrap_or_default();
-            let (low, high) = (bound("minimum"), bound("maximum"));
+            let low = bound("minimum");
+            let high = bound("maximum");
             [low - 1.0, low, low + 0.5, high, high + 1.0].map(Value::from).to_vec()
         }
         (Some("boolean"), _) => vec![json!(false), json!("true")],

@@ -77,8 +77,8 @@ impl Saved {
         let copy =
             BASE64_STANDARD.decode(host.sh(&format!("base64 -w0 $({COPIES} -t | head -1)"))?)?;
         ensure!(!String::from_utf8_lossy(&copy).contains(SECRET), "the copy is readable");
-        let (sheet, directory) =
-            (host.sh("cat sheet.txt")?, Path::new(env!("CARGO_TARGET_TMPDIR")).join(name));
+        let sheet = host.sh("cat sheet.txt")?;
+        let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
         fs::create_dir_all(&directory)?;
         fs::write(directory.join("copy.tar"), &copy)?;
         fs::write(directory.join("sheet.txt"), &sheet)?;

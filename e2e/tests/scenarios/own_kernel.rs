@@ -22,7 +22,9 @@ fn hosts_have_bonds_vlans_open_vswitch_delay_a_watchdog_and_power_cuts() -> Resu
     let options =
         Options { hosts: 4, own_kernel, level: Level::Hosts, ..Options::scenario("own-kernel") };
     let lab = Lab::up(options, &mut |_| ())?;
-    let (bond, vlans, open_vswitch) = (lab.host("n2")?, lab.host("n3")?, lab.host("n4")?);
+    let bond = lab.host("n2")?;
+    let vlans = lab.host("n3")?;
+    let open_vswitch = lab.host("n4")?;
     for host in [&lab.host("n1")?, &bond] {
         commands_keep_their_streams_and_codes(host).context(host.name().to_owned())?;
     }

@@ -30,7 +30,8 @@ const IDLE_PERIOD: Duration = Duration::from_secs(15);
 fn each_component_works_with_the_previous_release() -> Result<()> {
     let previous = Previous::find()?;
     let lab = formed_before(&previous)?;
-    let (began, package) = (now_ms(), binaries::package()?);
+    let began = now_ms();
+    let package = binaries::package()?;
     agent_before_crds(&lab, &previous)?;
 
     lab.operator()?.kill()?;
@@ -183,7 +184,8 @@ fn runs(lab: &Lab, host: &str, package: &Path) -> Result<()> {
 
 /// Checks that the cluster stays ready, and that nothing is planned or written.
 fn is_left_alone(lab: &Lab) -> Result<()> {
-    let (before, text) = (changes(lab)?.len(), current_conf(lab)?);
+    let before = changes(lab)?.len();
+    let text = current_conf(lab)?;
     wait_ready(lab, SOON)?;
     // Sleep on purpose: this checks that nothing happens.
     std::thread::sleep(IDLE_PERIOD);
@@ -196,7 +198,8 @@ fn is_left_alone(lab: &Lab) -> Result<()> {
 fn changes_a_priority(lab: &Lab, priority: u8) -> Result<()> {
     apply(lab, &prioritised(priority))?;
     wait_ready(lab, SOON)?;
-    let (text, expected) = (current_conf(lab)?, format!("knet_link_priority: {priority}"));
+    let text = current_conf(lab)?;
+    let expected = format!("knet_link_priority: {priority}");
     ensure!(text.contains(&expected), "{expected} was not applied:\n{text}");
     let all = changes(lab)?;
     let last = all.last().map(|change| &change["status"]["outcome"]);

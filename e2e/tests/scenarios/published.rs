@@ -103,7 +103,8 @@ fn next_leader(lab: &Lab, earlier: &str) -> Result<String> {
 /// one, under the name in the previous chart. The node has no registry.
 fn images_of_both_releases(directory: &Path) -> Result<PathBuf> {
     let name = binaries::image_file_name();
-    let (layout, archive) = (directory.join("layout"), directory.join(&name));
+    let layout = directory.join("layout");
+    let archive = directory.join(&name);
     fs::create_dir(&layout)?;
     let published = binaries::release()?.join(name);
     command::run(Command::new("tar").current_dir(&layout).arg("-xf").arg(published))?;

@@ -146,7 +146,10 @@ fn two_nodes_and_a_witness_survive_one_failure() -> Result<()> {
     let nodes = ["n1", "n2"];
     apply(&lab, &of(&nodes))?;
     wait_ready(&lab, LONG)?;
-    let (n1, n2, w1, began) = (lab.host("n1")?, lab.host("n2")?, lab.host("w1")?, now_ms());
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let w1 = lab.host("w1")?;
+    let began = now_ms();
     apply_and_wait(&lab, &with_qdevice(&lab, &nodes, "w1", "Auto")?, "QDevice added")?;
     all_vote(&lab, &nodes, 3)?;
     ensure!(known_to(&w1, "three-nodes")? == 2);
@@ -226,7 +229,8 @@ fn changes_algorithm_certificates_and_witness_and_shares_a_witness() -> Result<(
     let nodes = ["n1", "n2"];
     apply(&lab, &of(&nodes))?;
     wait_ready(&lab, LONG)?;
-    let (n1, began) = (lab.host("n1")?, now_ms());
+    let n1 = lab.host("n1")?;
+    let began = now_ms();
     apply_and_wait(&lab, &with_qdevice(&lab, &nodes, "w1", "FFSplit")?, "ffsplit")?;
     apply_and_wait(&lab, &with_qdevice(&lab, &nodes, "w1", "LMS")?, "ffsplit -> lms")?;
     all_vote(&lab, &nodes, 3)?;
@@ -278,10 +282,12 @@ fn changes_algorithm_certificates_and_witness_and_shares_a_witness() -> Result<(
 #[ignore = "runs with cargo xtask test --all"]
 fn the_qdevice_keeps_voting_until_its_new_address_is_reachable() -> Result<()> {
     let lab = lab_of("waddress", 2, 1)?;
-    let (nodes, w1) = (["n1", "n2"], lab.host("w1")?);
+    let nodes = ["n1", "n2"];
+    let w1 = lab.host("w1")?;
     let mut spec = with_qdevice(&lab, &nodes, "w1", "Auto")?;
     apply_and_wait(&lab, &spec, "formed with a QDevice")?;
-    let (began, address) = (now_ms(), w1.address(Network::Net1));
+    let began = now_ms();
+    let address = w1.address(Network::Net1);
     w1.cut(Network::Net1)?;
     spec["spec"]["quorum"]["device"]["address"] = json!(address);
     apply(&lab, &spec)?;

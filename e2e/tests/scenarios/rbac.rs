@@ -260,7 +260,8 @@ fn change() -> Value {
 }
 
 fn of_clusters() -> Vec<Request> {
-    let (mut approved, mut released) = (change(), change());
+    let mut approved = change();
+    let mut released = change();
     approved["spec"]["approved"] = json!(true);
     released["status"] = json!({"releasedStage": 1});
     let mut others = (cluster(), change());

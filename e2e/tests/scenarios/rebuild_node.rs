@@ -35,7 +35,8 @@ const PRIVATE: &str = "mailto: owner@private.example";
 #[ignore = "runs with cargo xtask test --all"]
 fn repair_restores_a_bond_and_vlans_on_other_cards_and_rolls_back_a_wrong_mapping() -> Result<()> {
     let lab = cluster()?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     let original = n3.sh("cat /etc/network/interfaces /etc/vzdump.conf")?;
     reinstall(&lab)?;
     let began = now_ms();
@@ -110,7 +111,8 @@ fn reinstall(lab: &Lab) -> Result<()> {
 }
 
 fn repair(lab: &Lab) -> Result<()> {
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     let state = || {
         let network =
             "cat /etc/network/interfaces; test ! -e /etc/vzdump.conf; ls /sys/class/net/*/brif
@@ -160,7 +162,8 @@ impl Terminal {
 
     fn wait_for(&mut self, phrase: &str) -> Result<()> {
         let stdout = self.child.stdout.as_mut().context("no output")?;
-        let (mut text, mut byte) = (String::new(), [0]);
+        let mut text = String::new();
+        let mut byte = [0];
         while !text.ends_with(phrase) {
             stdout.read_exact(&mut byte).with_context(|| format!("`{phrase}` is not printed"))?;
             text.push(byte[0].into());

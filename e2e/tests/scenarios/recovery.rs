@@ -30,7 +30,9 @@ fn one_survivor_of_three_recovers_and_the_dead_nodes_rejoin_later() -> Result<()
     wait_ready(&lab, LONG)?;
     trust_each_other(&lab)?;
     let [n1, n2, n3] = ["n1", "n2", "n3"].map(|name| lab.host(name));
-    let (n1, n2, n3) = (n1?, n2?, n3?);
+    let n1 = n1?;
+    let n2 = n2?;
+    let n3 = n3?;
     n2.crash()?;
     n3.crash()?;
     wait_votes(&n1, (3, 1))?;
@@ -189,7 +191,8 @@ fn recovers_a_two_node_cluster_that_waits_for_all() -> Result<()> {
     let lab = Lab::up(Options { hosts: 2, ..Options::scenario("twonode") }, &mut |_| ())?;
     apply(&lab, &of(&["n1", "n2"]))?;
     wait_ready(&lab, LONG)?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     // Add `two_node` manually. The spec does not manage it, so it stays.
     n1.sh("sed -e 's/^quorum {/quorum {\\n  two_node: 1/' -e 's/config_version: \
            .*/config_version: 90/' /etc/pve/corosync.conf > /etc/pve/corosync.conf.tmp && mv \

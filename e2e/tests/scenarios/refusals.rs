@@ -19,7 +19,9 @@ const SOON: Duration = Duration::from_secs(40);
 #[ignore = "runs with cargo xtask test --all"]
 fn changes_wait_for_an_unreachable_host() -> Result<()> {
     let lab = formed("unreach")?;
-    let (before, count, began) = (current_conf(&lab)?, changes(&lab)?.len(), now_ms());
+    let before = current_conf(&lab)?;
+    let count = changes(&lab)?.len();
+    let began = now_ms();
 
     lab.host("n2")?.cut(Network::Mgmt)?;
     kubectl(&lab, &["wait", "pvehost/n2", "--for=condition=Connected=False", "--timeout=30s"])?;
@@ -39,7 +41,9 @@ fn changes_wait_for_an_unreachable_host() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn refuses_a_network_that_is_down_on_one_host() -> Result<()> {
     let lab = formed("deadnet")?;
-    let (before, count, began) = (current_conf(&lab)?, changes(&lab)?.len(), now_ms());
+    let before = current_conf(&lab)?;
+    let count = changes(&lab)?.len();
+    let began = now_ms();
     lab.host("n3")?.cut(Network::Net1)?;
     apply(&lab, &two_links())?;
     let ended = wait_until(SOON, "the change to end", || {
@@ -67,7 +71,9 @@ fn refuses_missing_addresses_hosts_and_secrets() -> Result<()> {
 }
 
 pub fn refuse_what_is_missing(lab: &Lab) -> Result<()> {
-    let (before, count, began) = (current_conf(lab)?, changes(lab)?.len(), now_ms());
+    let before = current_conf(lab)?;
+    let count = changes(lab)?.len();
+    let began = now_ms();
     let link0 = json!({"number": 0, "network": "10.50.0.0/24"});
 
     let nowhere = json!([link0, {"number": 1, "network": "10.77.0.0/24"}]);

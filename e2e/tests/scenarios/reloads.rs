@@ -143,7 +143,8 @@ fn real_and_simulated_reloads_agree() -> Result<()> {
     real.start()?;
     let mut differences = Vec::new();
     for (number, (name, edits)) in (1..).map(|case| 10 * case).zip(CASES) {
-        let (old, new) = (version(BASE, number + 1), version(&edited(edits)?, number + 2));
+        let old = version(BASE, number + 1);
+        let new = version(&edited(edits)?, number + 2);
         let simulated = reload(&addresses(), &old, &new);
         // Only a second reload of the same file derives the ping times from the current token
         // timeout.
@@ -260,7 +261,8 @@ fn difference(real: &HostState, simulated: &HostState) -> Vec<String> {
         .collect();
     let without_values =
         |host_state: &HostState| HostState { values: BTreeMap::new(), ..host_state.clone() };
-    let (real, simulated) = (without_values(real), without_values(simulated));
+    let real = without_values(real);
+    let simulated = without_values(simulated);
     if real != simulated {
         differ.push(format!("{real:?}, simulated {simulated:?}"));
     }

@@ -65,7 +65,8 @@ fn removed_members_stay_out_after_a_reboot() -> Result<()> {
 
 /// A guest blocks its host's removal. Restoring the spec leaves no `PveChange` behind.
 fn a_guest_blocks_the_removal(lab: &Lab) -> Result<()> {
-    let (n3, count) = (lab.host("n3")?, changes(lab)?.len());
+    let n3 = lab.host("n3")?;
+    let count = changes(lab)?.len();
     let guest = "/etc/pve/nodes/n3/qemu-server/100.conf";
     n3.sh(&format!("mkdir -p $(dirname {guest}) && echo 'memory: 512' > {guest}"))?;
     // Without this wait, the operator may start the removal before it knows of the guest. n3's
@@ -90,7 +91,8 @@ const ARCHIVE: &str = "/etc/pve/priv/pvecm-removed/n3-3";
 
 /// Creates what a node usually leaves in /etc/pve: a key, a certificate and a storage entry.
 fn leave_traces(lab: &Lab) -> Result<()> {
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     n3.write_file("/etc/pve/nodes/n3/pve-ssl.pem", b"certificate", 0o640)?;
     authorizes(lab, "n1", &HOSTS)?;
     n1.write_file("/etc/pve/storage.cfg", STORAGES.as_bytes(), 0o640)?;
@@ -159,7 +161,8 @@ pub(crate) fn edit(
 ) -> Result<(u64, Vec<Votes>)> {
     let count = changes(lab)?.len();
     let spec = of(staying);
-    let (began, over) = (now_ms(), AtomicBool::new(false));
+    let began = now_ms();
+    let over = AtomicBool::new(false);
     let witness = lab.host(witness)?;
     let votes = std::thread::scope(|scope| {
         let sampled = scope.spawn(|| sample(&witness, &over));

@@ -152,7 +152,8 @@ fn lossy(name: &str, family: &Family, packets: &str, edit_after: Duration) -> Re
     let loss = "-m statistic --mode random --probability 0.08 -j DROP";
     let began = Instant::now();
     everywhere(&lab, &format!("{} -A INPUT -i net0 {packets} {loss}", family.iptables))?;
-    let (mut is_edited, mut reported) = (false, None);
+    let mut is_edited = false;
+    let mut reported = None;
     wait_until(3 * SOON, "the edit, and link 0 to be reported as lossy", || {
         if !is_edited && began.elapsed() >= edit_after {
             apply(&lab, &with_links(&json!([old, new]))).map_err(|error| format!("{error:#}"))?;
@@ -192,7 +193,8 @@ fn rescue(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
 fn approve_and_check(lab: &Lab, fault: Fault, family: &Family) -> Result<()> {
     let daemons = processes(lab, "corosync")?;
     approve(lab)?;
-    let (approved, approved_ms) = (Instant::now(), now_ms());
+    let approved = Instant::now();
+    let approved_ms = now_ms();
     let writable = "grep -q ring1_addr /etc/pve/corosync.conf && timeout 2 touch /etc/pve/rescued";
     everywhere_soon(lab, WRITABLE_WITHIN, "/etc/pve to have link 1 and be writable", writable)
         .with_context(|| {

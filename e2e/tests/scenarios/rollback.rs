@@ -24,7 +24,8 @@ const CONFIRM: Duration = Duration::from_secs(10);
 #[ignore = "runs with cargo xtask test --all"]
 fn rolls_back_a_link_that_never_connects_without_the_api_server() -> Result<()> {
     let lab = formed("neverup")?;
-    let (before, began) = (current_conf(&lab)?, now_ms());
+    let before = current_conf(&lab)?;
+    let began = now_ms();
     lab.host("n3")?.block_udp(Network::Net1)?;
     apply(&lab, &two_links())?;
     wait_written(&lab)?;
@@ -146,7 +147,9 @@ fn keeps_a_manual_edit_made_during_a_stage() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stage_does_not_start_without_a_late_agent() -> Result<()> {
     let lab = formed("late")?;
-    let (before, count, began) = (current_conf(&lab)?, changes(&lab)?.len(), now_ms());
+    let before = current_conf(&lab)?;
+    let count = changes(&lab)?.len();
+    let began = now_ms();
     let agent = |signal: &str| {
         lab.host("n3")?.run(&["systemctl", "kill", &format!("--signal={signal}"), "pvecm-agent"])
     };
@@ -191,7 +194,8 @@ pub fn wait_rolled_back(lab: &Lab, before: &str, deadline: Duration) -> Result<D
     let began = Instant::now();
     wait_until(deadline, "the old configuration to be restored with a higher version", || {
         let now = current_conf(lab).map_err(|error| format!("{error:#}"))?;
-        let (old, new) = (version(before).unwrap_or(0), version(&now).unwrap_or(0));
+        let old = version(before).unwrap_or(0);
+        let new = version(&now).unwrap_or(0);
         let same = with_version(&now, old).is_ok_and(|text| text == before);
         if same && new > old { Ok(()) } else { Err(format!("version {new}:\n{now}")) }
     })?;

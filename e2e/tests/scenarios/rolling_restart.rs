@@ -41,7 +41,8 @@ fn changes_the_link_mode_with_an_approved_rolling_restart() -> Result<()> {
     ensure!(current_conf(&lab)?.contains("link_mode: passive"), "written before it was approved");
     ensure!(daemons(&lab)? == before, "restarted before it was approved");
 
-    let (began, clock) = (now_ms(), Instant::now());
+    let began = now_ms();
+    let clock = Instant::now();
     let approved = ask(&["approve", CLUSTER])?;
     ensure!(approved.success(), "not approved: {approved:?}");
     wait_ready(&lab, 3 * EACH)?;

@@ -24,7 +24,8 @@ const ARCHIVE: &str = "/etc/pve/priv/pvecm-removed";
 #[test]
 fn a_member_becomes_standalone_with_its_guests_and_rejoins() -> Result<()> {
     let lab = formed("separate")?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     add_guests_and_storage(&lab)?;
     state(&lab, "n3", &json!({"afterRemoval": "LiveAlone"}))?;
     let count = changes(&lab)?.len();
@@ -126,7 +127,8 @@ fn add_guests_and_storage(lab: &Lab) -> Result<()> {
     authorizes(lab, "n1", &HOSTS)?;
     n1.write_file("/etc/pve/storage.cfg", STORAGES.as_bytes(), 0o640)?;
     wait_until(LONG, "n3 to report its guest and its storage", || {
-        let (guests, shared) = (field(lab, "n3", "guests")?, field(lab, "n3", "sharedStorages")?);
+        let guests = field(lab, "n3", "guests")?;
+        let shared = field(lab, "n3", "sharedStorages")?;
         let is_reported = guests == json!([103]) && shared == json!(["shared"]);
         if is_reported { Ok(()) } else { Err(format!("{guests} {shared}")) }
     })
@@ -147,7 +149,8 @@ fn state(lab: &Lab, host: &str, spec: &Value) -> Result<()> {
 /// have archived the other's.
 fn both_sides_write(lab: &Lab) -> Result<()> {
     assert_standalone_with_guest(lab, "n3", 103)?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     let id = "grep -xE '[a-z2-7]{20}' /etc/pve/cluster-id";
     // The real programs have that file only from Proxmox VE 9.3 on.
     let lacks_id = std::env::var_os("PVECM_HOST_OVERLAY").is_some()

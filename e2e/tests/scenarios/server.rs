@@ -155,7 +155,8 @@ fn survives_a_power_cut_and_a_crash_of_each_service() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn a_cluster_moves_to_the_chart_unchanged() -> Result<()> {
     let site = Site::up("server-move", 1, Level::Bare)?;
-    let (lab, node) = (&site.lab, site.lab.host("n1")?);
+    let lab = &site.lab;
+    let node = site.lab.host("n1")?;
     let conf = || node.run(&["cat", "/etc/pve/corosync.conf"]);
     let before = conf()?;
     site.types(

@@ -61,7 +61,8 @@ fn a_file_reverts_a_command_and_nothing_else(lab: &Lab) -> Result<()> {
 
 /// An older plugin left the object as a server-side apply with a resource version does.
 fn the_plugin_heals_an_object_that_kubectl_cannot_apply(lab: &Lab) -> Result<()> {
-    let (mut versioned, mut live) = (two_links(), get(lab, &["pvecluster", CLUSTER])?);
+    let mut versioned = two_links();
+    let mut live = get(lab, &["pvecluster", CLUSTER])?;
     versioned["metadata"]["resourceVersion"] = live["metadata"]["resourceVersion"].take();
     write(lab, ServerSide, &versioned)?;
     let error = write(lab, ClientSide, &two_links()).err().context("the object is not affected")?;

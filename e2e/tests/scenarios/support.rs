@@ -337,7 +337,8 @@ pub fn assert_all_followed_or_one_was_late(lab: &Lab, began: u64) -> Result<()> 
     if !rolled_back {
         return assert_undisturbed(lab, began);
     }
-    let (now, mut without) = (now_ms(), BTreeMap::new());
+    let now = now_ms();
+    let mut without = BTreeMap::new();
     for host in HOSTS {
         let gaps = record(lab, host)?.quorum_gaps(began, now);
         if !gaps.is_empty() {
@@ -355,7 +356,8 @@ pub fn current_conf(lab: &Lab) -> Result<String> {
     let first = lab.host(HOSTS[0])?.run(&["cat", "/etc/pve/corosync.conf"])?;
     for host in lab.hosts() {
         for path in ["/etc/pve/corosync.conf", "/etc/corosync/corosync.conf"] {
-            let (text, host) = (host.run(&["cat", path])?, host.name());
+            let text = host.run(&["cat", path])?;
+            let host = host.name();
             ensure!(text == first, "{path} on {host} differs:\n{text}\nfrom n1's\n{first}");
         }
     }

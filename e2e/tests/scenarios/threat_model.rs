@@ -91,7 +91,8 @@ fn max_risk_holds(operator: &Account<'_>) -> Result<()> {
 }
 
 fn operator_writes_only_its_own_fields(operator: &Account<'_>) -> Result<()> {
-    let (cluster, host) = ("pvecluster/prod", "pvehost/n1");
+    let cluster = "pvecluster/prod";
+    let host = "pvehost/n1";
     let lax = json!({"spec": {"rollout": {"maxRisk": "Live"}}});
     denied(&operator.patch(cluster, &lax)?, "may not write the spec")?;
     let owner = json!({"apiVersion": "v1", "kind": "Secret", "name": "gone", "uid": "u-0"});
@@ -145,10 +146,12 @@ fn host_tokens_can_be_revoked(lab: &Lab) -> Result<()> {
         let file: Value = serde_yaml::from_str(&lab.enrol("n1", flags)?)?;
         Account::with_token(lab, name, file["token"].as_str().context("the file has no token")?)
     };
-    let (host, copy) = (enrolled("host", &[])?, enrolled("copy", &[])?);
+    let host = enrolled("host", &[])?;
+    let copy = enrolled("copy", &[])?;
     let create_token = ["create", "token", "pvecm-host-n1"];
     let token = |name| Account::with_token(lab, name, &host.run(&create_token, "")?.stdout);
-    let (renewed, stolen) = (token("renewed")?, token("stolen")?);
+    let renewed = token("renewed")?;
+    let stolen = token("stolen")?;
     denied(&renewed.run(&["delete", "secret", "other"], "")?, DENIED_BY_RBAC)?;
     succeeded(&renewed.run(&["delete", "secret", "pvecm-host-n1", "--wait=false"], "")?)?;
     copy.wait_until_revoked()?;

@@ -95,7 +95,8 @@ fn the_agent_refuses_stages_that_the_api_server_cannot_judge() -> Result<()> {
     lab.operator()?.kill()?;
     let host = lab.host("n1")?;
     let snapshot = || host.sh("cat /etc/corosync/corosync.conf; pidof corosync");
-    let (before, conf) = (snapshot()?, host.run(&["cat", "/etc/pve/corosync.conf"])?);
+    let before = snapshot()?;
+    let conf = host.run(&["cat", "/etc/pve/corosync.conf"])?;
     let mut status = get(&lab, &["pvehost", "n1"])?["status"].take();
     let version = status["running"]["configVersion"].as_u64().context("corosync is stopped")?;
     let parent = json!({"configVersion": version, "digest": Digest::of(conf.as_bytes())});
@@ -144,7 +145,8 @@ fn renews_its_token(lab: &Lab) -> Result<()> {
     let host = lab.host("n1")?;
     host.run(&["systemctl", "stop", "pvecm-agent"])?;
     let token = || host.run(&["cat", &format!("{STATE}/token")]);
-    let (before, file) = (token()?, host.run(&["cat", BOOTSTRAP])?);
+    let before = token()?;
+    let file = host.run(&["cat", BOOTSTRAP])?;
     host.sh("systemctl reset-failed pvecm-agent; systemctl start pvecm-agent")?;
     eventually("a new token", || {
         let now = token()?;

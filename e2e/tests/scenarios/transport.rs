@@ -24,7 +24,8 @@ fn adopts_a_udpu_cluster_and_moves_it_to_knet() -> Result<()> {
     let lab = built("udpu", 3, &in_the_old_style())?;
     let mut spec = adopted(&lab)?;
     ensure!(spec["spec"]["totem"]["transport"] == "Udpu", "{spec}");
-    let (before, file) = (daemons(&lab)?, current_conf(&lab)?);
+    let before = daemons(&lab)?;
+    let file = current_conf(&lab)?;
 
     spec["spec"]["totem"]["tokenMillis"] = json!(4000);
     apply(&lab, &spec)?;
@@ -46,7 +47,8 @@ fn adopts_a_udpu_cluster_and_moves_it_to_knet() -> Result<()> {
     ensure!(current_conf(&lab)? == file, "written before it was approved");
     ensure!(daemons(&lab)? == before, "stopped before it was approved");
 
-    let (began, clock) = (now_ms(), Instant::now());
+    let began = now_ms();
+    let clock = Instant::now();
     ask(&lab, &["approve", CLUSTER])?;
     wait_until(SOON, "all hosts to run knet", || {
         runs(&lab, "knet").map_err(|error| format!("{error:#}"))

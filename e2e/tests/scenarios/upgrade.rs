@@ -54,7 +54,8 @@ fn is_confirmed(lab: &Lab, package: &Path) -> Result<()> {
 
 /// Checks that one version rolls back the other's write without the operator.
 fn is_rolled_back(lab: &Lab, package: &Path) -> Result<()> {
-    let (before, text) = (changes(lab)?.len(), current_conf(lab)?);
+    let before = changes(lab)?.len();
+    let text = current_conf(lab)?;
     install_in_a_stage(lab, &LEADER, package)?;
     lab.operator()?.kill()?;
     wait_rolled_back(lab, &text, SOON)?;

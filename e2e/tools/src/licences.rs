@@ -24,7 +24,8 @@ pub fn linked_crates(package: &str, target: &str) -> Result<BTreeSet<String>> {
     let lines = command::run(tree.args(["--prefix=none", "--format={p}", "--target", target]))?;
     let crate_of = |line: &str| {
         let mut words = line.split(' ');
-        let (name, version) = (words.next()?, words.next()?.strip_prefix('v')?);
+        let name = words.next()?;
+        let version = words.next()?.strip_prefix('v')?;
         Some(format!("{name} {version}"))
     };
     lines.lines().map(|line| crate_of(line).context("unexpected output from cargo tree")).collect()

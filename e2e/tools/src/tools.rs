@@ -203,7 +203,8 @@ pub fn licences_of(binary: &Path) -> Result<Vec<(String, String)>> {
 /// Returns linker flags that set the version of Kubernetes binaries. Other binaries ignore them.
 fn linker_flags(version: &str) -> String {
     let mut parts = version.trim_start_matches('v').split('.');
-    let (major, minor) = (parts.next().unwrap_or("0"), parts.next().unwrap_or("0"));
+    let major = parts.next().unwrap_or("0");
+    let minor = parts.next().unwrap_or("0");
     let key = "-X k8s.io/component-base/version";
     format!("-s -w {key}.gitVersion={version} {key}.gitMajor={major} {key}.gitMinor={minor}")
 }

@@ -278,7 +278,8 @@ impl Agent {
         let findings = &monitors.findings(env, ledger_file.ledger());
         let in_stage = executor.is_in_stage(ledger_file.ledger());
         notifications.update(env, ledger_file, monitors, findings, in_stage);
-        let (ledger, notification_test) = (ledger_file.ledger(), notifications.test_result());
+        let ledger = ledger_file.ledger();
+        let notification_test = notifications.test_result();
         let sources = Sources {
             env,
             ledger,

@@ -57,7 +57,8 @@ fn main() {
                 plugin.run(command).success();
                 began.elapsed().as_secs_f64() * 1e3
             }));
-            let (size, name) = (format!("{nodes}x{links}"), page.split('?').next().unwrap());
+            let size = format!("{nodes}x{links}");
+            let name = page.split('?').next().unwrap();
             let kib = responses[0].body.len() / 1024;
             println!("{size:>6} {name:>7} {kib:>7} {read:>7.1} {render:>7.1} {command:>9.1}");
         }

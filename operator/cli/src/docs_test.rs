@@ -11,7 +11,8 @@ const CALLS: [&str; 4] = ["kubectl pvecm ", "pvecmctl ", "kubectl-pvecm ", "-- p
 
 #[test]
 fn every_command_in_a_code_block_parses() {
-    let (mut faults, mut seen) = (Vec::new(), 0);
+    let mut faults = Vec::new();
+    let mut seen = 0;
     for (page, text) in pages() {
         for command in text.split("```").skip(1).step_by(2).flat_map(commands) {
             seen += 1;
@@ -26,7 +27,8 @@ fn every_command_in_a_code_block_parses() {
 /// A command in a sentence may omit required arguments.
 #[test]
 fn every_inline_command_uses_existing_subcommands_and_flags() {
-    let (mut faults, mut seen) = (Vec::new(), 0);
+    let mut faults = Vec::new();
+    let mut seen = 0;
     for (page, text) in pages() {
         let prose: String = text.split("```").step_by(2).collect();
         for command in prose.split('`').skip(1).step_by(2).filter_map(call) {
@@ -44,7 +46,8 @@ fn every_inline_command_uses_existing_subcommands_and_flags() {
 fn every_documented_edit_with_kubectl_survives_a_sync_by_flux() {
     let edits = ["edit pvehost ", "patch pvehost ", "patch pvecluster ", "annotate pvecluster "];
     let flag = format!("--field-manager={}", crate::connection::field_owner::FIELD_MANAGER);
-    let (mut faults, mut seen) = (Vec::new(), 0);
+    let mut faults = Vec::new();
+    let mut seen = 0;
     for (page, text) in pages() {
         for command in text.split(['`', '\n']) {
             let Some(words) = command.strip_prefix("kubectl ") else { continue };

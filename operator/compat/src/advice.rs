@@ -119,7 +119,8 @@ fn fault(program: &Command, arguments: &[String], has_values: bool) -> Option<St
 #[track_caller]
 #[must_use]
 pub fn assert_advice_runs(target: Target, program: &Command) -> usize {
-    let (mut faults, mut seen) = (Vec::new(), 0);
+    let mut faults = Vec::new();
+    let mut seen = 0;
     for (file, code) in sources() {
         let agents = commands(&code, "`pvecm-agent ").chain(commands(&code, "\"pvecm-agent "));
         let agents = agents.map(|command| (command, true));

@@ -243,7 +243,8 @@ impl ApiClient {
         object: Value,
     ) -> Result<Written, ApiError> {
         let Target { namespace, name, version: _, manager } = target;
-        let (under, object) = (PatchParams::apply(manager).force(), Patch::Apply(object));
+        let under = PatchParams::apply(manager).force();
+        let object = Patch::Apply(object);
         let requests = Request::new(K::url_path(&(), Some(namespace)));
         let request = match part {
             Part::Main => requests.patch(name, &under, &object),

@@ -80,7 +80,8 @@ impl Flags {
     /// Returns the lease timings. Fails if a leader could still write after its successor has
     /// started.
     pub fn lease_times(&self) -> anyhow::Result<LeaseTimes> {
-        let (duration, deadline) = (self.lease_duration, self.lease_renew_deadline);
+        let duration = self.lease_duration;
+        let deadline = self.lease_renew_deadline;
         anyhow::ensure!(
             deadline < duration,
             "--lease-renew-deadline must be below --lease-duration"

@@ -253,7 +253,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_outage_of_the_api_server_is_not_blamed_on_an_agent() {
-        let (beats, n2) = (Heartbeats::default(), HostKey::new("pve", "n2"));
+        let beats = Heartbeats::default();
+        let n2 = HostKey::new("pve", "n2");
         beats.saw(&n2, &lease(1), false);
         tokio::time::advance(Duration::from_secs(7)).await;
         beats.saw(&n1(), &lease(8), false);
@@ -351,7 +352,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_huge_lease_duration_does_not_keep_a_host_connected() {
-        let (beats, mut lease) = (Heartbeats::default(), lease(1));
+        let beats = Heartbeats::default();
+        let mut lease = lease(1);
         lease.spec.as_mut().unwrap().lease_duration_seconds = Some(i32::MAX);
         beats.saw(&n1(), &lease, false);
         tokio::time::advance(Duration::from_secs(2401)).await;

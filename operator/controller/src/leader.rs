@@ -143,8 +143,11 @@ impl Claim {
     ) -> (Self, Leadership) {
         let (held, leadership) = watch::channel(LeaseState::default());
         let api = Api::namespaced(client, namespace);
-        let (revision, restores) = (Revision::default(), watch::Sender::new(0));
-        let (seen, outage_began, beats) = (None, None, Arc::default());
+        let revision = Revision::default();
+        let restores = watch::Sender::new(0);
+        let seen = None;
+        let outage_began = None;
+        let beats = Arc::default();
         let claim =
             Self { api, identity, times, seen, held, revision, restores, outage_began, beats };
         (claim, Leadership::new(leadership))
@@ -270,7 +273,8 @@ impl Claim {
             self.seen = None;
             return;
         };
-        let (spec, version) = (spec.unwrap_or_default(), metadata.resource_version);
+        let spec = spec.unwrap_or_default();
+        let version = metadata.resource_version;
         match &mut self.seen {
             Some(seen) if seen.spec == spec => seen.version = version,
             _ => self.seen = Some(ObservedLease { spec, version, at: now }),
@@ -372,7 +376,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_standby_polls_when_the_lease_expires() {
-        let (start, period) = (Instant::now(), Duration::from_secs(2));
+        let start = Instant::now();
+        let period = Duration::from_secs(2);
         let other = seen("other", start);
         let after = |millis| pause(Some(&other), period, start + Duration::from_millis(millis));
         assert_eq!(after(0), Duration::from_secs(1));

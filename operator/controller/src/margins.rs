@@ -74,7 +74,8 @@ mod tests {
 
     #[test]
     fn caches_the_prediction_per_configuration_and_membership() {
-        let (margins, asked) = (Margins::default(), Cell::new(0));
+        let margins = Margins::default();
+        let asked = Cell::new(0);
         let key = ClusterKey::new("pve", "prod");
         let predict = |has_device: bool| {
             let members = BTreeSet::new();

@@ -169,7 +169,8 @@ pub struct Metrics {
 impl Default for Metrics {
     /// Starts all counters at zero, because Prometheus sees no increase in a series' first sample.
     fn default() -> Self {
-        let (passes, changes) = (Family::default(), Family::default());
+        let passes = Family::default();
+        let changes = Family::default();
         for outcome in ReconcileResult::ALL {
             drop(passes.get_or_create(&ReconcileLabels { outcome }));
         }
@@ -255,7 +256,8 @@ fn count(number: usize) -> i64 {
 }
 
 fn problem_labels(problem: &Problem) -> [String; 4] {
-    let (node, link) = (problem.node.as_deref().unwrap_or_default(), problem.link);
+    let node = problem.node.as_deref().unwrap_or_default();
+    let link = problem.link;
     let link = link.map(|link| link.to_string()).unwrap_or_default();
     [label_value(&problem.code), format!("{:?}", problem.severity), label_value(node), link]
 }
@@ -270,7 +272,8 @@ impl ClusterMetrics {
         let conditions = status.conditions.iter().map(|c| (c.type_.clone(), condition(&c.status)));
         let votes = status.quorum.iter().flat_map(|quorum| {
             let device = quorum.device.map(|votes| (Votes::Device, votes));
-            let (present, expected) = (Votes::Present, Votes::Expected);
+            let present = Votes::Present;
+            let expected = Votes::Expected;
             let own = [(present, quorum.present), (expected, quorum.expected)];
             own.into_iter().chain([(Votes::Needed, quorum.needed)]).chain(device)
         });
@@ -337,7 +340,8 @@ impl Gauges {
             for (node, message) in &figures.unshared {
                 let ClusterLabels { namespace, name } = of.clone();
                 let value = i64::from(message.is_some());
-                let (node, message) = (node.clone(), message.clone().unwrap_or_default());
+                let node = node.clone();
+                let message = message.clone().unwrap_or_default();
                 let labels = UnsharedLabels { namespace, name, node, message };
                 gauges.keys_not_shared.get_or_create(&labels).set(value);
             }

@@ -209,11 +209,15 @@ mod tests {
         let (queue, triggers) = Queue::new();
         let running = Arc::new(AtomicUsize::new(0));
         let count = Arc::new(AtomicUsize::new(0));
-        let (again, inside, total) = (triggers.clone(), running.clone(), count.clone());
+        let again = triggers.clone();
+        let inside = running.clone();
+        let total = count.clone();
         triggers.now("a".to_owned());
         queue
             .run(8, tokio::time::sleep(Duration::from_mins(1)), move |key| {
-                let (again, inside, total) = (again.clone(), inside.clone(), total.clone());
+                let again = again.clone();
+                let inside = inside.clone();
+                let total = total.clone();
                 async move {
                     assert_eq!(inside.fetch_add(1, Ordering::SeqCst), 0, "two at once");
                     if total.fetch_add(1, Ordering::SeqCst) == 0 {
@@ -268,7 +272,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn no_gap_follows_a_reconcile_that_expects_to_continue() {
         let (queue, triggers) = Queue::new();
-        let (begun, looks) = (Instant::now(), Mutex::new(Vec::new()));
+        let begun = Instant::now();
+        let looks = Mutex::new(Vec::new());
         triggers.now("a".to_owned());
         let report = tokio::time::sleep(REST / 5).map(|()| triggers.now("a".to_owned()));
         let passes = queue.run(8, tokio::time::sleep(Duration::from_secs(1)), |_| {

@@ -42,7 +42,8 @@ impl EventRecorder {
         let note = note.map(|note| note[..note.floor_char_boundary(MAX_NOTE_BYTES)].to_owned());
         let new = || Recorder::new(self.client.clone(), self.reporter.clone());
         let recorder = self.by_message.lock().get_or_insert(note.clone(), new).clone();
-        let (reason, action) = (event.reason.clone(), event.action.clone());
+        let reason = event.reason.clone();
+        let action = event.action.clone();
         let secondary = event.secondary.clone();
         recorder
             .publish(&Event { type_: event.type_, reason, note, action, secondary }, about)

@@ -21,7 +21,8 @@ pub fn candidates(typed: &[&str]) -> Option<String> {
 }
 
 fn next_words(before: &[&str], partial: &str) -> String {
-    let (mut lines, mut last) = (String::new(), "");
+    let mut lines = String::new();
+    let mut last = "";
     for entry in entries() {
         let words: Vec<&str> = entry.name.split(' ').collect();
         let Some(&[next, ..]) = words.strip_prefix(before) else { continue };

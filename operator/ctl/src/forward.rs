@@ -198,8 +198,8 @@ mod tests {
     /// Runs the line as sshd does, with this script as the server's `pvecmctl`.
     fn on_server(script: &str, words: &[OsString], has_terminal: bool) -> Output {
         let directory = tempfile::tempdir().unwrap();
-        let (source, program) =
-            (directory.path().join("source"), directory.path().join("pvecmctl"));
+        let source = directory.path().join("source");
+        let program = directory.path().join("pvecmctl");
         fs::write(&source, format!("#!/bin/sh\n{script}\n")).unwrap();
         fs::set_permissions(&source, Permissions::from_mode(0o755)).unwrap();
         // Another thread's child may still have the written file open, which forbids running it.

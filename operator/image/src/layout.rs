@@ -51,10 +51,8 @@ pub fn image(program: &[u8], notices: &[u8], about: &About) -> Result<Image> {
     std::io::copy(&mut &layer[..], &mut gzip)?;
     gzip.finish()?;
     let config = json(&config(&layer, about)?)?;
-    let (config_of, layer_of) = (
-        descriptor(MediaType::ImageConfig, &config)?,
-        descriptor(MediaType::ImageLayerGzip, &packed)?,
-    );
+    let config_of = descriptor(MediaType::ImageConfig, &config)?;
+    let layer_of = descriptor(MediaType::ImageLayerGzip, &packed)?;
     let manifest = ImageManifestBuilder::default()
         .schema_version(SCHEMA_VERSION)
         .media_type(MediaType::ImageManifest)

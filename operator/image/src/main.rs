@@ -46,7 +46,8 @@ fn main() -> Result<()> {
     ensure_static(&arguments.program)?;
     let read =
         |path: &Path| fs::read(path).with_context(|| format!("could not read {}", path.display()));
-    let (program, notices) = (read(&arguments.program)?, read(&arguments.notices)?);
+    let program = read(&arguments.program)?;
+    let notices = read(&arguments.notices)?;
     let architecture = architecture(&arguments.target)?;
     let tree = origin::Tree::read()?;
     let about = layout::About {

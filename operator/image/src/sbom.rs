@@ -125,10 +125,8 @@ mod tests {
     #[test]
     fn the_sbom_is_reproducible_and_lists_only_linked_components() {
         let target = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
-        let (built, metadata) = (
-            pvecm_lab_tools::licences::linked_crates(PACKAGE, &target).unwrap(),
-            metadata(&target).unwrap(),
-        );
+        let built = pvecm_lab_tools::licences::linked_crates(PACKAGE, &target).unwrap();
+        let metadata = metadata(&target).unwrap();
         let first = bom(&built, &metadata).unwrap();
         assert_eq!(first, bom(&built, &metadata).unwrap());
         let list: serde_json::Value = serde_json::from_slice(&first).unwrap();

@@ -124,7 +124,8 @@ impl Stage {
             steps.extend([Write::Landed, Write::Lost].map(Step::Writes));
         }
         for known in state.prefixes(faults) {
-            let (heard, reports) = (self.ballots(state, &known), self.reports(state, &known));
+            let heard = self.ballots(state, &known);
+            let reports = self.reports(state, &known);
             for host in (0..self.roles.len()).filter(|host| !state.is_decided(*host)) {
                 // Members that have rolled back no longer list a joiner, and cannot reach it.
                 let has_left = |voter| {
@@ -162,7 +163,8 @@ impl Stage {
         heard: &Ballots<usize>,
         faults: Faults,
     ) -> Vec<Vote> {
-        let (role, own) = (self.roles[host], state.last(host));
+        let role = self.roles[host];
+        let own = state.last(host);
         let learned = match own {
             _ if !self.forms => {
                 learn(heard, role, own, host == WRITER && state.write == Write::InFlight)
@@ -201,8 +203,9 @@ impl Stage {
 
     /// What a host does with the results in the API.
     fn relayed(&self, state: &State, host: usize, reports: &[Report<usize, ()>]) -> Option<Vote> {
-        let (role, own, voters) =
-            (self.roles[host], state.last(host)?, self.hosts(Role::Voter).count());
+        let role = self.roles[host];
+        let own = state.last(host)?;
+        let voters = self.hosts(Role::Voter).count();
         let follows = if own == Vote::Sealed && !self.forms {
             let mut ballots = self.ballots(state, &[]);
             for (from, ()) in deciding_votes(reports, voters) {
@@ -222,7 +225,8 @@ impl Stage {
 }
 
 fn locals(state: &State, faults: Faults) -> impl Iterator<Item = Local> {
-    let (was_written, is_calm) = (state.write == Write::Landed, faults == Faults::Stopped);
+    let was_written = state.write == Write::Landed;
+    let is_calm = faults == Faults::Stopped;
     (0..16_u8).map(move |bits| Local {
         is_quorate: bits & 1 != 0 || is_calm,
         was_written: bits & 2 != 0 && was_written,

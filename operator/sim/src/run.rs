@@ -162,7 +162,8 @@ fn begin(world: &mut World, options: Options) -> (DesiredSpec, Rates) {
     let operators = if rates.rivals > 0 { 2 } else { 1 };
     world.operators = (0..operators).map(|_| None).collect();
     let mut desired = world.set_up(count, formed.min(count));
-    let (scenario, features) = (world.scenario, world.features);
+    let scenario = world.scenario;
+    let features = world.features;
     world.note("begins", 0, || {
         format!("{count} hosts, {formed} formed, {scenario:?}, {features:?}, {rates:?}")
     });
@@ -299,7 +300,8 @@ async fn settle(shared: &Shared, desired: &mut DesiredSpec) {
 pub async fn converge(shared: &Shared, desired: &mut DesiredSpec) {
     const BOUND_MS: u64 = 900_000;
     let begun = shared.with(|world| world.now());
-    let (mut stalled, mut round) = (0, 0);
+    let mut stalled = 0;
+    let mut round = 0;
     loop {
         pause(shared, 5_000).await;
         let (state, reason, now) = shared.with(|world| {

@@ -55,7 +55,8 @@ impl World {
             self.install(&desired);
         }
         for at in 0..self.hosts.len() {
-            let (name, body) = (self.hosts[at].name.clone(), self.host_object(at));
+            let name = self.hosts[at].name.clone();
+            let body = self.host_object(at);
             let key = (Kind::Host, name.as_str());
             let _ = self.api.create(Write { key, manager: "user", status: false, body });
         }

@@ -82,7 +82,8 @@ where
         let mut own = String::new();
         context.field_format().format_fields(Writer::new(&mut own), event)?;
         add(&mut fields, &own);
-        let (level, target) = (event.metadata().level(), event.metadata().target());
+        let level = event.metadata().level();
+        let target = event.metadata().target();
         fields.insert("target".to_owned(), target.into());
         // The timestamp and the level come first, for readability.
         writer.write_str(r#"{"timestamp":""#)?;

@@ -133,7 +133,8 @@ fn data(span: Span<'_>) -> Option<SpanData> {
         Place::Stage(stage) => (shared(stage), shared(0)),
         Place::Within(stage) => (SpanId::from(fastrand::u64(1..)), shared(stage)),
     };
-    let (flags, state) = (TraceFlags::SAMPLED, TraceState::default());
+    let flags = TraceFlags::SAMPLED;
+    let state = TraceState::default();
     Some(SpanData {
         span_context: SpanContext::new(trace, id, flags, false, state),
         parent_span_id,

@@ -62,7 +62,8 @@ pub fn plan() -> Result<()> {
         let [nodes, change, stages, p50, p99, proved_p50, proved_p99] = words[..] else {
             bail!("unexpected output from the benchmark: {line}");
         };
-        let (size, slowest): (u32, f64) = (nodes.parse()?, p99.parse()?);
+        let size: u32 = nodes.parse()?;
+        let slowest: f64 = p99.parse()?;
         let limit = PLAN_LIMITS.iter().find(|(limited, _)| *limited == size);
         let late = limit.filter(|(_, limit)| slowest > *limit);
         let late = late.map(|(_, limit)| format!("  (target: {limit})")).unwrap_or_default();
@@ -192,7 +193,8 @@ fn cold_start(file: &Path) -> Result<()> {
         .output()
         .context("cannot start /usr/bin/time")?;
     let kib: f64 = String::from_utf8_lossy(&measured.stderr).trim().parse()?;
-    let (median, worst) = (times[STARTS / 2], times[STARTS - 1]);
+    let median = times[STARTS / 2];
+    let worst = times[STARTS - 1];
     println!("conf lint 16x2, cold: median {median:.1} ms, worst of {STARTS} {worst:.1} ms");
     println!("conf lint 16x2, memory: {:.1} MiB at most", kib / 1024.0);
     Ok(())

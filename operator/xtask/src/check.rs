@@ -36,7 +36,8 @@ pub const MAY_SKIP: &str = "PVECM_SKIP_MISSING";
 /// Runs the steps that the edits since the last success affect, and prints the final summary line.
 pub fn run() -> Result<ExitCode> {
     packages::ensure_for_building()?;
-    let (last, sources) = (Checked::last(), sources::hashes()?);
+    let last = Checked::last();
+    let sources = sources::hashes()?;
     let modules = last.only_edited_modules(&sources);
     let tests = Tests::build("the unit tests", Priority::Normal, &["--tests"])?;
     let now = Checked::new(sources.clone(), &tests)?;

@@ -83,7 +83,9 @@ mod tests {
 
     #[test]
     fn any_file_but_a_module_may_affect_every_test() {
-        let (module, page, program) = ("src/a.rs", "guide.md", "src/main.rs");
+        let module = "src/a.rs";
+        let page = "guide.md";
+        let program = "src/main.rs";
         let sources = map(&[(module, "1"), (page, "1"), (program, "1")]);
         let last = Checked { sources: sources.clone(), ..Checked::default() };
         assert_eq!(last.only_edited_modules(&sources), Some(vec![]));

@@ -170,7 +170,8 @@ skipped: sample::third: the hosts' glibc is too old
 
     #[test]
     fn passed_tests_are_reported_and_a_failure_is_repeated_with_the_totals() {
-        let (mut count, passed) = (Count::default(), RefCell::new(Vec::new()));
+        let mut count = Count::default();
+        let passed = RefCell::new(Vec::new());
         let report = |name: &str| {
             passed.borrow_mut().push(name.to_owned());
             Ok(())

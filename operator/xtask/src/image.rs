@@ -70,7 +70,8 @@ fn flags() -> Result<String> {
     let cargo_home = env::var_os("CARGO_HOME").map(PathBuf::from);
     let home = || env::var_os("HOME").map(|home| Path::new(&home).join(".cargo"));
     let cargo_home = cargo_home.or_else(home).context("neither CARGO_HOME nor HOME is set")?;
-    let (root, registry) = (cargo::root(), cargo_home.join("registry/src"));
+    let root = cargo::root();
+    let registry = cargo_home.join("registry/src");
     Ok(format!(
         "-C target-feature=+crt-static -C link-arg=-Wl,-z,pack-relative-relocs \
          --remap-path-prefix={}=/src --remap-path-prefix={}=/crates",

@@ -138,7 +138,8 @@ impl Finding<'_> {
                 "enum_struct_variant_field_added",
                 ["field", _, "of", "variant", item, "in", place],
             ) => {
-                let (name, file) = (item.split(['.', ':']).next(), place.split(':').next());
+                let name = item.split(['.', ':']).next();
+                let file = place.split(':').next();
                 stored_types().any(|stored| (Some(stored.0), Some(stored.1)) == (file, name))
             }
             _ => false,

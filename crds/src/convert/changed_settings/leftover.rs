@@ -30,7 +30,8 @@ impl ChangedSettings {
 
     fn problem(&self, cluster: &PveCluster, entry: &ChangedSetting) -> Problem {
         let ChangedSetting { field, before } = entry;
-        let (now, before) = (self.present.get(field).and_then(Option::as_deref), before.as_deref());
+        let now = self.present.get(field).and_then(Option::as_deref);
+        let before = before.as_deref();
         let is_insecure = fields::is_unencrypted(field, now);
         let (code, effect) = if is_insecure {
             (Code::InsecureLeftover, "the traffic is still unencrypted")
@@ -43,7 +44,8 @@ impl ChangedSettings {
         } else {
             format!("{reset}, or put it back into the spec to keep it")
         };
-        let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
+        let name = cluster.name_any();
+        let namespace = cluster.namespace().unwrap_or_default();
         let mut subject = Subject::default();
         subject.component = Some(field.clone());
         let [now, before] = [now, before].map(|value| value.unwrap_or("not set"));

@@ -27,7 +27,8 @@ impl ChangedSettings {
     /// Updates the stored list with what the spec is about to change, and with manual edits.
     #[must_use]
     pub fn of(cluster: &PveCluster, state: &ManagedCluster) -> Self {
-        let (spec, entries) = (&cluster.spec, cluster.changed_settings().to_vec());
+        let spec = &cluster.spec;
+        let entries = cluster.changed_settings().to_vec();
         let met = cluster.status.as_ref().and_then(|status| status.met.as_ref());
         let is_edited = met.map(|met| met.generation) != cluster.metadata.generation;
         if entries.is_empty() && !is_edited {

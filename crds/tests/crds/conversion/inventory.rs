@@ -13,7 +13,8 @@ fn guests_are_unknown_unless_etc_pve_was_read() {
         (json!({ "pmxcfs": pmxcfs(true), "guestsUnknown": true }), InventoryState::Unreadable),
         (json!({ "pmxcfs": pmxcfs(true) }), InventoryState::Read),
     ] {
-        let (name, object) = (host("n1"), reporting(&status));
+        let name = host("n1");
+        let object = reporting(&status);
         let cluster = observed([(&name, &object, true)], &[], ("u1", NOW)).expect("a view");
         assert_eq!(cluster.hosts[&name].inventory_state, state, "{status}");
     }
@@ -27,7 +28,8 @@ fn the_members_report_the_guests_of_a_stopped_node() {
     let quorum = json!({ "quorate": true, "expectedVotes": 3, "totalVotes": 2, "quorumVotes": 2 });
     let missing = json!([{ "name": "n2", "guests": [101] }]);
     let member = reporting(&json!({ "hostname": "n1", "quorum": quorum, "missing": missing }));
-    let (one, two) = (host("n1"), host("n2"));
+    let one = host("n1");
+    let two = host("n2");
     let hosts = [(&one, &member, true), (&two, &stopped, true)];
     let cluster = observed(hosts, &[], ("u1", NOW)).expect("a view");
     assert_eq!(*cluster.hosts[&two].inventory().expect("an inventory").guests, [101].into());

@@ -576,7 +576,8 @@ fn quorate_members_report_the_guests_of_a_dead_node() {
         let quorum =
             json!({ "quorate": quorate, "expectedVotes": 3, "totalVotes": 2, "quorumVotes": 2 });
         let member = reporting(&json!({ "hostname": "n1", "quorum": quorum, "missing": missing }));
-        let (one, two) = (host("n1"), host("n2"));
+        let one = host("n1");
+        let two = host("n2");
         let hosts = [(&one, &member, true), (&two, dead, false)];
         let view = observed(hosts, &[], ("u1", NOW)).expect("a view").hosts[&two].clone();
         (view.guests.into_iter().collect::<Vec<_>>(), view.references.len())

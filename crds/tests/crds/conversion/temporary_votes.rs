@@ -32,7 +32,8 @@ fn temporary_votes_are_tracked_until_a_change_removes_them() {
         let view = observed([(&host("n1"), &report, true)], &changes, ("u1", NOW)).expect("a view");
         view.lent.get(&node(1)).copied().unwrap_or(0)
     };
-    let (whole, broken) = ((&[2, 1][..], "Succeeded", 2), (&[2, 1][..], "Superseded", 1));
+    let whole = (&[2, 1][..], "Succeeded", 2);
+    let broken = (&[2, 1][..], "Superseded", 1);
     assert_eq!(lent(&[whole]), 0);
     assert_eq!(lent(&[broken]), 1);
     assert_eq!(lent(&[(&[1, 2, 1], "Failed", 2)]), 1, "its configuration is still active");

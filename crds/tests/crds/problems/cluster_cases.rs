@@ -91,7 +91,8 @@ const AGREEMENT: &[Case<Cluster>] = &[
     }),
     (Code::RunsOldAddresses, "It still has 10.0.1.22", |cluster| {
         let key = "nodelist.node[n2].ring1_addr".to_owned();
-        let (disk, running) = (Some("10.0.1.2".to_owned()), Some("10.0.1.22".to_owned()));
+        let disk = Some("10.0.1.2".to_owned());
+        let running = Some("10.0.1.22".to_owned());
         cluster.host(3).drift.push(HostDrift { key, pmxcfs: disk.clone(), disk, running });
         cluster.host(3).running_version = Some(ConfigVersion(6));
         cluster.break_path(1, [2, 3], PathTest::Answers);

@@ -51,7 +51,8 @@ impl Host {
         let mut host = Self { state: member_state(), ..Self::default() };
         host.install(&corosync_conf(3));
         for number in 0..2 {
-            let (name, cidr) = (format!("vmbr{number}"), format!("10.0.{number}.1/24"));
+            let name = format!("vmbr{number}");
+            let cidr = format!("10.0.{number}.1/24");
             host.state.addresses.push(InterfaceAddress { interface: name.clone(), cidr });
             let interface = host.inspection.interfaces.entry(name).or_default();
             (interface.is_up, interface.has_carrier, interface.mtu) = (true, true, 1500);
@@ -144,7 +145,8 @@ impl Host {
     }
 
     pub fn add_ha_guest(&mut self) {
-        let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
+        let kind = ReferenceKind::HaResource;
+        let name = "vm:100".to_owned();
         let references = &mut self.state.inventory.get_or_insert_default().references;
         references.insert(Reference { kind, name, names_others: false });
     }
@@ -209,7 +211,8 @@ fn trust_files() -> TrustFiles {
     files.root_key = Some(root_key(1));
     files.cluster_keys = [1, 2, 3].map(root_key).concat();
     files.accepted_keys.clone_from(&files.cluster_keys);
-    let (authority, node) = (Some(certificate("authority")), Some(certificate("n1")));
+    let authority = Some(certificate("authority"));
+    let node = Some(certificate("n1"));
     files.certificates = Some(NodeCertificates { authority, node, custom: None });
     files
 }

@@ -25,7 +25,8 @@ fn a_route_through_a_card_in_the_links_subnet_is_not_wrong() {
     assert_eq!(host.problems(), []);
     // A routed mesh has the same address on each card.
     host.route_silent_peer("eno3");
-    let (interface, cidr) = ("eno3".to_owned(), "10.0.1.1/24".to_owned());
+    let interface = "eno3".to_owned();
+    let cidr = "10.0.1.1/24".to_owned();
     host.state.addresses.push(InterfaceAddress { interface, cidr });
     assert_eq!(host.problems(), []);
 }
@@ -89,7 +90,8 @@ const NETWORK: &[Case<Host>] = &[
         host.route_silent_peer("vpn0");
     }),
     (Code::BondDegraded, "bond0 on n1 has no carrier on eno2", |host| {
-        let (name, mode) = ("bond0".to_owned(), "active-backup".to_owned());
+        let name = "bond0".to_owned();
+        let mode = "active-backup".to_owned();
         host.vmbr1().bond = Some(Bond { name, mode, is_lacp_slow: false });
         host.vmbr1().failed_cards.insert("eno2".to_owned());
     }),
@@ -107,7 +109,8 @@ const NETWORK: &[Case<Host>] = &[
         host.inspection.stray_arrivals.insert(link(1), "vmbr0".to_owned());
     }),
     (Code::BondMode, "set `bond-mode active-backup` for bond0", |host| {
-        let (name, mode) = ("bond0".to_owned(), "balance-rr".to_owned());
+        let name = "bond0".to_owned();
+        let mode = "balance-rr".to_owned();
         host.vmbr1().bond = Some(Bond { name, mode, is_lacp_slow: false });
     }),
 ];

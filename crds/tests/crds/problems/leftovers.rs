@@ -79,7 +79,8 @@ fn a_revert_never_switches_encryption_off() {
 
 #[test]
 fn drift_is_not_remembered_as_the_earlier_value() {
-    let (spec, state) = (json!({"totem": {"tokenMillis": 5000}}), hosts("token: 7000", ""));
+    let spec = json!({"totem": {"tokenMillis": 5000}});
+    let state = hosts("token: 7000", "");
     let met = |token: u32| {
         let spec = json!({"nodes": [{"name": "n1"}], "totem": {"tokenMillis": token}}).to_string();
         json!({"met": {"generation": 1, "configDigest": "0".repeat(64), "spec": spec}})
@@ -92,7 +93,8 @@ fn drift_is_not_remembered_as_the_earlier_value() {
 #[test]
 fn a_second_edit_keeps_the_first_value() {
     let remembered = json!([{"field": "spec.totem.tokenMillis", "before": "4000"}]);
-    let (spec, state) = (json!({"totem": {"tokenMillis": 6000}}), hosts("token: 5000", ""));
+    let spec = json!({"totem": {"tokenMillis": 6000}});
+    let state = hosts("token: 5000", "");
     assert_eq!(stored(spec, &json!({"changedSettings": remembered}), &state), remembered);
 }
 

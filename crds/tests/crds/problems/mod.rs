@@ -127,10 +127,11 @@ fn run_all_cases() -> Vec<Outcome> {
     outcomes.push(Outcome { code: Code::ChangeWaiting, text: "prod-7 waits for approval", found });
     let found = after_maintenance_of(60);
     outcomes.push(Outcome { code: Code::MaintenanceTooLong, text: "n1 has been in", found });
-    let (text, found) = ("set `spec.rollout.removedSettings: Revert`", leftovers::of_token());
+    let text = "set `spec.rollout.removedSettings: Revert`";
+    let found = leftovers::of_token();
     outcomes.push(Outcome { code: Code::SettingLeftover, text, found });
-    let (text, found) =
-        (r#"set `spec.migration: {"type":"Default"}`"#, leftovers::of_insecure_migration());
+    let text = r#"set `spec.migration: {"type":"Default"}`"#;
+    let found = leftovers::of_insecure_migration();
     outcomes.push(Outcome { code: Code::InsecureLeftover, text, found });
     let found = after_unconfirmed_removal();
     outcomes.push(Outcome { code: Code::RemovalUnfinished, text: "removal of n4", found });

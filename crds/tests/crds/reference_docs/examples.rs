@@ -13,7 +13,8 @@ use super::docs_dir;
 
 #[test]
 fn every_example_in_the_docs_is_valid() {
-    let (mut faults, mut objects) = (Vec::new(), 0);
+    let mut faults = Vec::new();
+    let mut objects = 0;
     for (page, example) in examples() {
         let errors = validate(&example);
         objects += usize::from(errors.is_some());
@@ -106,7 +107,8 @@ fn schema<T: CustomResourceExt>() -> Value {
 
 /// Validates a whole object against the schema, the Rust type and the CEL rules.
 fn whole<T: CustomResourceExt + Serialize + DeserializeOwned>(example: &Value) -> Vec<String> {
-    let (mut faults, root) = (Vec::new(), schema::<T>());
+    let mut faults = Vec::new();
+    let root = schema::<T>();
     for part in ["spec", "status"] {
         if let Some(value) = example.get(part) {
             walk(&format!(".{part}"), value, &root["properties"][part], &mut faults);

@@ -9,7 +9,8 @@ use super::{cell, check_page};
 fn the_reference_page_of_each_kind_matches_its_crd() {
     for definition in install::definitions() {
         let names = &definition.spec.names;
-        let (kind, plural) = (&names.kind, &names.plural);
+        let kind = &names.kind;
+        let plural = &names.plural;
         let short = names.short_names.iter().flatten().next().unwrap();
         let version = serde_json::to_value(&definition.spec.versions[0]).unwrap();
         let schema = &version["schema"]["openAPIV3Schema"];
@@ -49,8 +50,8 @@ fn section(path: &str, schema: &Value, page: &mut String) {
             Value::Null => String::new(),
             default => format!("`{}`", plain(default)),
         };
-        let (kind, meaning) =
-            (kind(&format!("{path}.{name}"), field), cell(text(&field["description"])));
+        let kind = kind(&format!("{path}.{name}"), field);
+        let meaning = cell(text(&field["description"]));
         page.push_str(&format!(
             "| `{name}` | {kind} | {meaning} | {} | {default} |\n",
             bounds(field)

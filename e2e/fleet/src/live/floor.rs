@@ -64,7 +64,8 @@ impl<'a> Script<'a> {
 
     fn form(&mut self, conf: &Conf) -> Result<()> {
         self.authkey = self.hosts.generate_authkey()?;
-        let (nodes, arguments) = (&self.hosts.all[..conf.nodes()], [&*conf.text, &*self.authkey]);
+        let nodes = &self.hosts.all[..conf.nodes()];
+        let arguments = [&*conf.text, &*self.authkey];
         let start_joiner = format!("{PREPARE_JOIN}; systemctl start corosync");
         in_parallel(nodes, |host| {
             run(host, if is_first(host) { START_FIRST } else { &start_joiner }, &arguments)
@@ -90,7 +91,8 @@ impl<'a> Script<'a> {
 
     /// The joiner starts during the write. The members ignore it until they have reloaded.
     fn join(&self, conf: &Conf) -> Result<()> {
-        let (first, joiner) = (self.hosts.all[0], self.hosts.all[conf.nodes() - 1]);
+        let first = self.hosts.all[0];
+        let joiner = self.hosts.all[conf.nodes() - 1];
         let start =
             format!("{PREPARE_JOIN}; systemctl start corosync; systemctl start pve-cluster");
         let arguments = [&*conf.text, &*self.authkey];

@@ -54,7 +54,8 @@ pub struct Args {
 /// Measures each size, and prints its results as soon as they are complete.
 pub fn measure(args: &Args) -> Result<()> {
     report::print_header(args.debug);
-    let (mut all, mut failures) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut failures = Vec::new();
     for &size in &args.hosts {
         let mut results = Results::new(size, step::sequence(size, &args.operations));
         let outcome = measure_size(args, &mut results);
@@ -97,7 +98,8 @@ fn run_all(args: &Args, lab: &Lab, results: &mut Results) -> Result<()> {
     operator::uninstall(lab, &hosts)?;
 
     hosts.reset()?;
-    let (mut script, mut written) = (floor::Script::new(&hosts), written.into_iter());
+    let mut script = floor::Script::new(&hosts);
+    let mut written = written.into_iter();
     run_steps(&hosts, "floor", steps, floor, |step| {
         let configs = written.next().unwrap_or_default();
         timed(|| script.replay(step, &configs))

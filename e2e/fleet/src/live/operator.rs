@@ -127,7 +127,8 @@ fn applied_configs(change: &PveChange) -> Result<Vec<Conf>> {
     let status = change.status.clone().unwrap_or_default();
     let mut stages = usize::try_from(status.released_stage)?;
     if matches!(status.outcome, Some(Outcome::RolledBack | Outcome::Failed)) {
-        let (summary, cause) = (&change.spec.plan.summary, status.message.unwrap_or_default());
+        let summary = &change.spec.plan.summary;
+        let cause = status.message.unwrap_or_default();
         println!("note: an attempt failed and was repeated: {summary}: {cause}");
         stages = stages.saturating_sub(1);
     }

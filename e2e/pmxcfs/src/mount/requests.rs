@@ -139,7 +139,8 @@ impl Filesystem for Adapter {
         reply: ReplyEmpty,
     ) {
         let rename = || {
-            let (from, to) = (self.child(parent, name)?, self.child(newparent, newname)?);
+            let from = self.child(parent, name)?;
+            let to = self.child(newparent, newname)?;
             self.rename_path(&from, &to, flags)
         };
         done(rename(), reply);

@@ -63,13 +63,14 @@ fn renders_as_a_subchart_that_its_parent_can_disable() -> Result<()> {
 #[test]
 fn the_names_and_the_selector_of_the_previous_chart_stay() -> Result<()> {
     for values in [&[][..], &ALL] {
-        let (previous, present) =
-            (chart::objects_of(&Previous::chart(), values)?, objects(values)?);
+        let previous = chart::objects_of(&Previous::chart(), values)?;
+        let present = objects(values)?;
         for old in &previous {
             let is_same = |new: &Value| new["kind"] == old["kind"] && name(new) == name(old);
             ensure!(present.iter().any(is_same), "{} {} is gone", old["kind"], name(old));
         }
-        let (old, new) = (find(&previous, "Deployment")?, find(&present, "Deployment")?);
+        let old = find(&previous, "Deployment")?;
+        let new = find(&present, "Deployment")?;
         ensure!(old["spec"]["selector"] == new["spec"]["selector"], "the selector has changed");
     }
     Ok(())

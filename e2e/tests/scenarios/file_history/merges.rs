@@ -85,7 +85,8 @@ fn a_rescue_link_waits_until_the_loss_is_accepted_and_the_guest_still_comes_back
 #[ignore = "runs with cargo xtask test --all"]
 fn the_only_current_database_of_two_is_damaged() -> Result<()> {
     let lab = cluster(Options { hosts: 2, ..Options::scenario("history-damage") })?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     crate::health::crash(&lab, "n2")?;
     wait_reported(&lab, "NodeOffline", "run `pvecm expected 1` on n1")?;
     force_quorum(&lab, "n1")?;
@@ -105,7 +106,8 @@ fn the_only_current_database_of_two_is_damaged() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn the_spec_decides_a_conflict() -> Result<()> {
     let lab = cluster(Options::scenario("history-conflict"))?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     create_guest(&lab, "n1", 101)?;
     n3.cut(Net0)?;
     force_quorum(&lab, "n3")?;

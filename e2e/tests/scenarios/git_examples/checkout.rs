@@ -51,7 +51,8 @@ impl<'lab> Checkout<'lab> {
         let release = self.flux_setting("HelmRelease", "/spec/releaseName")?;
         let values = self.file("values");
         fs::write(&values, self.flux_object("HelmRelease")?["spec"]["values"].to_string())?;
-        let (chart, values) = (chart.display().to_string(), values.display().to_string());
+        let chart = chart.display().to_string();
+        let values = values.display().to_string();
         helm(self.lab, &[&["install", release, &chart, "--values", &values], flags].concat())?;
         self.lab.operator()?.start_installed()
     }
@@ -93,7 +94,8 @@ impl<'lab> Checkout<'lab> {
 
     /// Applies the files, and prunes what has left them since the last sync.
     pub fn sync(&self) -> Result<()> {
-        let (before, built) = (self.file("synced"), self.file("built"));
+        let before = self.file("synced");
+        let built = self.file("built");
         fs::write(&built, chart::kustomize(self.directory.path())?)?;
         self.flux("apply", &[&built])?;
         self.flux("prune", &[&before, &built])?;

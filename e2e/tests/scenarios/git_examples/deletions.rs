@@ -88,7 +88,8 @@ fn a_member_loses_its_access_and_is_enrolled_again(git: &Checkout<'_>) -> Result
 
 /// Argo CD prunes in this way by default. The agent's credentials go at once.
 fn a_removal_goes_on_after_a_foreground_deletion(git: &Checkout<'_>) -> Result<()> {
-    let (lab, staying) = (git.lab, ["n1", "n2"]);
+    let lab = git.lab;
+    let staying = ["n1", "n2"];
     kubectl(lab, &["delete", "pvehost", "n3", "--cascade=foreground", "--wait=false"])?;
     kubectl(lab, &["wait", "--for=delete", "serviceaccount/pvecm-host-n3", "--timeout=20s"])?;
     git.list_hosts(&staying)?;

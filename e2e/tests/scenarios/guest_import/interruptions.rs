@@ -124,7 +124,8 @@ fn remove_again(lab: &Lab) -> Result<()> {
 
 /// Another guest gets an ID between the commit and the import. Then follows the advice.
 fn take_an_id_after_the_commit(lab: &Lab) -> Result<()> {
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     let holder = "/etc/pve/nodes/n3/pvecm-flush";
     let change = join_until(lab, &[IS_STAGED])?;
     // The agent cannot remove a directory that has a file, which holds up the import.

@@ -24,7 +24,8 @@ INSERT INTO tree (name, data) VALUES
 #[test]
 fn one_guest_is_restored_from_a_backup_of_the_database() -> Result<()> {
     let root = TempDir::new()?;
-    let (backups, guests) = (root.path().join("backups"), root.path().join("guests"));
+    let backups = root.path().join("backups");
+    let guests = root.path().join("guests");
     fs::create_dir(&backups)?;
     fs::create_dir(&guests)?;
     let backup = backups.join("before-change-7-4-1.db");

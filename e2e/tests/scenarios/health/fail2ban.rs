@@ -16,7 +16,8 @@ const REFUSE_ROOT: &str =
 #[ignore = "runs with cargo xtask test --all"]
 fn failing_trials_get_no_node_banned() -> Result<()> {
     let lab = three_nodes("fail2ban")?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     n2.apt_install(&["fail2ban"])?;
     n2.sh("systemctl start fail2ban")?;
     wait_for(&lab, "n2", "fail2ban-client status sshd")?;

@@ -18,7 +18,8 @@ fn twenty_minutes_under_cpu_load_raise_no_alarm() -> Result<()> {
     for host in HOSTS {
         lab.host(host)?.sh(&burn)?;
     }
-    let (n1, began) = (lab.host("n1")?, Instant::now());
+    let n1 = lab.host("n1")?;
+    let began = Instant::now();
     let first_second = now_ms() / 1000 + 30;
     let before = ticks(&n1)?;
     // The last change releases its objects within this time.

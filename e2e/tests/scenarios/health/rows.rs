@@ -23,14 +23,17 @@ impl Fault {
 
 /// A row that fails does not end the run. If it leaves the cluster broken, the next one gets a new lab.
 pub fn check_all(build: impl Fn() -> Result<Lab>, table: &[Fault]) -> Result<()> {
-    let (words, mut failed) = (std::env::var("PVECM_FAULT").unwrap_or_default(), Vec::new());
+    let words = std::env::var("PVECM_FAULT").unwrap_or_default();
+    let mut failed = Vec::new();
     let is_selected = |fault: &&Fault| words.split('|').any(|it| fault.name().contains(it));
     let selected: Vec<_> = table.iter().filter(is_selected).collect();
     ensure!(!selected.is_empty(), "no row of this scenario has `{words}`");
     let mut healthy = None;
     for fault in selected {
         let lab = healthy.take().map_or_else(&build, Ok)?;
-        let (name, began, mut problem) = (fault.name(), Instant::now(), None);
+        let name = fault.name();
+        let began = Instant::now();
+        let mut problem = None;
         let diagnosed = run(&lab, fault.inject).and_then(|()| diagnose(&lab, fault, &mut problem));
         let repaired = repair(&lab, fault, problem);
         if repaired.is_ok() {
@@ -103,7 +106,9 @@ fn logs(lab: &Lab) -> String {
 
 /// Waits until the status has named the fault for some time, and returns its first problem.
 pub fn is_named(lab: &Lab, fault: &Fault, stays: Duration) -> Result<Problem> {
-    let (began, mut named_after, mut wrong) = (Instant::now(), None, None);
+    let began = Instant::now();
+    let mut named_after = None;
+    let mut wrong = None;
     let problems = wait_until(fault.within + stays, "the cause to be named", || {
         let problems = listed(lab, "problems").map_err(|error| format!("{error:#}"))?;
         let causes: Vec<String> = problems.iter().map(cause).collect();

@@ -50,7 +50,8 @@ fn a_dismissed_crash_hides_no_other_and_a_shutdown_without_a_journal_is_none() -
 }
 
 fn editable_cluster(name: &str) -> Result<Lab> {
-    let (lab, mut spec) = (lab(name)?, two_links());
+    let lab = lab(name)?;
+    let mut spec = two_links();
     spec["spec"]["repairs"] = json!({"enabled": true});
     apply_editable(&lab, &spec)?;
     wait_healthy(&lab)?;

@@ -109,7 +109,8 @@ fn at_each_step(name: &str, fault: Fault) -> Result<()> {
 
 /// Injects the fault once the agent is frozen, and checks that the host goes back by itself.
 fn interrupt(lab: &Lab, fault: Fault, before: &str) -> Result<()> {
-    let (n1, is_restored) = (lab.host("n1")?, format!("grep '\"restored\"' {RECORD}"));
+    let n1 = lab.host("n1")?;
+    let is_restored = format!("grep '\"restored\"' {RECORD}");
     wait_for(lab, "n1", "test -e /root/held")?;
     ensure!(n1.sh(STATE)? != before, "the edit has changed nothing");
     // This comes before the agent or the server returns. The next edit replaces the record.

@@ -61,7 +61,8 @@ fn form(lab: &Lab, network: &str) -> Result<()> {
 }
 
 fn move_and_rename(lab: &Lab, target: &str, [old, new]: [&str; 2]) -> Result<()> {
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     hold(&n1, "open", "useAddress")?;
     expect(lab, &format!("network move {target} --yes --timeout 1s"), 1, &["applied"])?;
     cut_power_when_held(lab, "n1")?;

@@ -17,7 +17,9 @@ const STATE: &str = "cat /etc/hosts /etc/network/interfaces; ls /etc/network/int
 #[ignore = "runs with cargo xtask test --all"]
 fn a_mistake_is_refused_or_rolled_back_with_its_cause() -> Result<()> {
     let lab = cluster(Options { witnesses: 1, ..Options::scenario("mistakes") })?;
-    let (n2, w1, began) = (lab.host("n2")?, lab.host("w1")?, now_ms());
+    let n2 = lab.host("n2")?;
+    let w1 = lab.host("w1")?;
+    let began = now_ms();
     w1.sh("ip address add 10.60.0.2/24 dev mgmt; ip address add 10.60.0.101/24 dev mgmt")?;
     refused(&lab, MOVE, "n2: 10.60.0.2 is in use by the machine with the MAC address")?;
     w1.sh("ip address delete 10.60.0.2/24 dev mgmt; ip address replace 10.60.0.101/24 dev mgmt")?;

@@ -22,7 +22,10 @@ const PVE_GUESTS: &str = "[Service]\n\
 #[ignore = "runs with cargo xtask test --all"]
 fn a_node_keeps_its_guests_under_a_new_name() -> Result<()> {
     let lab = cluster(Options { hosts: 4, ..Options::scenario("rename") })?;
-    let (n1, n3, n4, began) = (lab.host("n1")?, lab.host("n3")?, lab.host("n4")?, now_ms());
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
+    let n4 = lab.host("n4")?;
+    let began = now_ms();
     wait_for(&lab, "n3", "test -d /etc/pve/local/lxc")?;
     n3.sh(GUESTS)?;
     let guests = n3.sh(DIGESTS)?;

@@ -34,7 +34,8 @@ pub struct Span {
 /// Listens as long as the test runs.
 pub fn listen(lab: &Lab) -> Result<Receiver<Span>> {
     let network = File::open(format!("/proc/{}/ns/net", lab.supervisor().pid()))?;
-    let ((spans, received), (ready, is_ready)) = (channel(), channel());
+    let (spans, received) = channel();
+    let (ready, is_ready) = channel();
     thread::spawn(move || {
         // A network namespace applies per thread, so the collector needs its own.
         let bound = setns(network, CloneFlags::CLONE_NEWNET).context("the lab's network");

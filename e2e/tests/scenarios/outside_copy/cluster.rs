@@ -22,10 +22,13 @@ const OWN_FILE: &str = "bwlimit: 4711";
 #[ignore = "runs with cargo xtask test --all"]
 fn four_commands_rebuild_it_and_an_old_disk_changes_nothing() -> Result<()> {
     let lab = adopted(Options { witnesses: 1, ..Options::scenario("rebuild") }, &HOSTS)?;
-    let (n1, n2, n3) = (lab.host("n1")?, lab.host("n2")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let n3 = lab.host("n3")?;
     set_up(&lab)?;
     let saved = write_copies(&lab, &n1)?;
-    let (files, authkey) = (n1.sh(FILES)?, n1.sh(AUTHKEY)?);
+    let files = n1.sh(FILES)?;
+    let authkey = n1.sh(AUTHKEY)?;
 
     // The copy goes to another node than the first, while n3 still runs.
     n1.crash()?;
@@ -105,7 +108,8 @@ fn write_copies(lab: &Lab, n1: &Host<'_>) -> Result<Saved> {
     wait_for(lab, "n1", "test ! -e /var/lib/pvecm-agent/outside-copy.json")?;
     expect_on(n1, &format!("undo --in {CLUSTER} --yes"), 0, &[])?;
     wait_for(lab, "n1", &format!("{is_kept}; pvecmctl copy write"))?;
-    let (copies, status) = (n1.sh(COPIES)?, ha::manager_status(n1)?["timestamp"].to_string());
+    let copies = n1.sh(COPIES)?;
+    let status = ha::manager_status(n1)?["timestamp"].to_string();
     wait_for(lab, "n1", &format!("! grep {status} /etc/pve/ha/manager_status"))?;
     n1.sh("systemctl start pvecm-agent-copy")?;
     ensure!(n1.sh(COPIES)? == copies, "the idle cluster has written a copy");
@@ -131,7 +135,8 @@ fn an_old_disk_boots(lab: &Lab, n1: &Host<'_>) -> Result<()> {
         wait_for(lab, name, "corosync-quorumtool -s | grep '^Nodes: *2$'; touch /etc/pve/settled")?;
     }
     lab.swap_disk("n1")?;
-    let (before, began) = (footprint(lab, &others)?, now_ms());
+    let before = footprint(lab, &others)?;
+    let began = now_ms();
     n1.power_on()?;
     wait_for(lab, "n1", "pvecm-server status --wait 120; corosync-qdevice-tool -s")?;
     wait_for(lab, "n1", "pvecmctl status | grep 'This is the old system disk of n1'")?;

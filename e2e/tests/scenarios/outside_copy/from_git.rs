@@ -19,7 +19,8 @@ const FORMED_WITHIN: Duration = Duration::from_mins(3);
 #[ignore = "runs with cargo xtask test --all"]
 fn the_committed_spec_writes_the_copies_and_forms_the_cluster_again() -> Result<()> {
     let lab = lab("copy-git")?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     let (spec, saved) = commit(&lab)?;
     let files = n1.sh(FILES)?;
     lab.hosts().iter().try_for_each(Host::crash)?;
@@ -61,7 +62,9 @@ fn the_committed_spec_writes_the_copies_and_forms_the_cluster_again() -> Result<
 
 /// Forms the cluster, and adds a key that the product has never seen to its spec.
 fn commit(lab: &Lab) -> Result<(Value, Saved)> {
-    let (n1, n2, mut spec) = (lab.host("n1")?, lab.host("n2")?, two_links());
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let mut spec = two_links();
     n2.sh("echo 'bwlimit: 4711' > /etc/vzdump.conf")?;
     apply(lab, &spec)?;
     wait_ready(lab, FORMED_WITHIN)?;

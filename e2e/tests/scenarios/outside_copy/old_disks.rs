@@ -19,7 +19,9 @@ const PROBLEMS: &str = "kubectl get pvecluster -o jsonpath='{..status.problems}'
 #[ignore = "runs with cargo xtask test --all"]
 fn they_are_named_and_no_printed_step_lets_them_in() -> Result<()> {
     let lab = adopted(Options::scenario("old-disks"), &HOSTS)?;
-    let (n1, n2, n3) = (lab.host("n1")?, lab.host("n2")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let n3 = lab.host("n3")?;
     rebuild_on_n1(&lab)?;
     n1.sh("echo rebuilt > /etc/pve/mark")?;
     let files = n1.sh(&format!("{FILES} mark"))?;

@@ -17,7 +17,9 @@ const VERIFY: &str = "pvecmctl copy verify /mnt/pve/nas --sheet sheet.txt";
 fn it_opens_the_newest_copy_after_every_change_of_the_hosts_identity() -> Result<()> {
     let options = Options { level: Level::Hosts, ..Options::scenario("one-sheet") };
     let lab = Lab::up(options, &mut |_| ())?;
-    let (n1, n2, n3) = (lab.host("n1")?, lab.host("n2")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let n3 = lab.host("n3")?;
     lab.on_every_host(|host| {
         interfaces::install(host)?;
         agents::put(host, &binaries::package()?)

@@ -37,7 +37,8 @@ fn mount_share(host: &Host<'_>, server: &str) -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn a_typed_sheet_restores_from_nfs_and_a_silent_server_blocks_nothing() -> Result<()> {
     let lab = lab("copy-nfs", &["n1", "n2"])?;
-    let (n1, nas) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let nas = lab.host("n2")?;
     nas.sh(EXPORT)?;
     interfaces::install(&n1)?;
     agents::put(&n1, &binaries::package()?)?;

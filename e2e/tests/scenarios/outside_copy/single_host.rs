@@ -136,8 +136,8 @@ fn a_power_cut_during_a_write_leaves_the_earlier_copies_whole() -> Result<()> {
     let lab = furnished(Options { own_kernel, ..Options::scenario("copy-power") })?;
     let n1 = lab.host("n1")?;
     n1.sh("mkfs.ext4 nas.img 16M")?;
-    let (mount, unfinished) =
-        ("modprobe loop; mount -o loop nas.img /mnt/pve/nas", "/mnt/pve/nas/*/*/.pvecm-*");
+    let mount = "modprobe loop; mount -o loop nas.img /mnt/pve/nas";
+    let unfinished = "/mnt/pve/nas/*/*/.pvecm-*";
     // The image is on the system disk, which only a storage that already has copies may be.
     n1.sh(&format!(
         "systemctl disable --now pvecm-agent; {MOUNT}; {ENABLE} > sheet.txt; cp -r /mnt/pve/nas/* /tmp

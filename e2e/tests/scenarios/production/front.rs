@@ -74,7 +74,8 @@ fn adds_a_link(lab: &Lab) -> Result<()> {
 }
 
 fn restores_a_guest(lab: &Lab) -> Result<()> {
-    let (n2, file) = (lab.host("n2")?, "/etc/pve/local/qemu-server/200.conf");
+    let n2 = lab.host("n2")?;
+    let file = "/etc/pve/local/qemu-server/200.conf";
     n2.sh(&format!("echo 'cores: 2' > {file}; pvecmctl files log 200; rm {file}"))?;
     answer(lab, "pvecmctl files restore 200", CTRL_C, 130, "")?;
     let output = answer(lab, "pvecmctl files restore 200", r"y\n", 0, "Restored")?;

@@ -30,7 +30,8 @@ pub fn desk(lab: &Lab) -> Result<Host<'_>> {
 pub fn build(options: Options) -> Result<Lab> {
     let lab = Lab::up(options, &mut |_| ())?;
     command::run(in_lab(&lab, "sh").args(["-ec", ROUTER]))?;
-    let (desk, witness) = (desk(&lab)?, lab.host("w1")?);
+    let desk = desk(&lab)?;
+    let witness = lab.host("w1")?;
     desk.write_file("/root/.ssh/config", SSH_CONFIG.as_bytes(), 0o600)?;
     witness.sh(&format!(
         "sed -i s/^10.50/10.49/ /etc/hosts; ip route add 10.60.0.0/24 via {CONTROL_ADDRESS}"

@@ -14,7 +14,8 @@ use crate::support::{changes, kubectl, now_ms, record};
 #[ignore = "runs with cargo xtask test --all"]
 fn removes_a_dead_node_of_two_together_with_the_qdevice() -> Result<()> {
     let lab = lab_of("widow", 2, 1)?;
-    let (nodes, n1) = (["n1", "n2"], lab.host("n1")?);
+    let nodes = ["n1", "n2"];
+    let n1 = lab.host("n1")?;
     let mut spec = with_qdevice(&lab, &nodes, "w1", "Auto")?;
     spec["spec"]["rollout"]["maxRisk"] = json!("Outage");
     apply_and_wait(&lab, &spec, "formed with a QDevice")?;

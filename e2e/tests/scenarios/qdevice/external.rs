@@ -78,8 +78,11 @@ pub(super) fn role() -> [Value; 2] {
 #[ignore = "runs with cargo xtask test --all"]
 fn an_external_qnetd_votes_with_the_certificate_from_a_secret() -> Result<()> {
     let lab = lab_of("lent", 2, 1)?;
-    let (nodes, cluster) = (["n1", "n2"], "three-nodes");
-    let (n1, n2, w1) = (lab.host("n1")?, lab.host("n2")?, lab.host("w1")?);
+    let nodes = ["n1", "n2"];
+    let cluster = "three-nodes";
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let w1 = lab.host("w1")?;
     set_up_by_hand(&w1, &n1, cluster)?;
     apply(&lab, &of(&nodes))?;
     wait_ready(&lab, LONG)?;

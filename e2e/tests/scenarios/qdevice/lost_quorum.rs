@@ -20,7 +20,9 @@ fn recovers_without_the_witness_and_denies_the_dead_node_its_vote() -> Result<()
     let nodes = ["n1", "n2"];
     apply_and_wait(&lab, &with_qdevice(&lab, &nodes, "w1", "Auto")?, "formed with a QDevice")?;
     all_vote(&lab, &nodes, 3)?;
-    let (n1, n2, w1) = (lab.host("n1")?, lab.host("n2")?, lab.host("w1")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let w1 = lab.host("w1")?;
     n2.crash()?;
     w1.crash()?;
     wait_until(LONG, "n1 to be without quorum", || {

@@ -16,7 +16,8 @@ const MOST_MEBIBYTES: u64 = 600;
 #[ignore = "runs with cargo xtask test --all"]
 fn refuses_unauthenticated_requests_and_idles_within_600_mib() -> Result<()> {
     let site = Site::up("server-access", 3, Level::Hosts)?;
-    let (server, node) = (site.server()?, site.lab.host("n1")?);
+    let server = site.server()?;
+    let node = site.lab.host("n1")?;
     println!("{}", site.installation);
     ensure!(!site.installation.contains("Warning"), "a warning on a machine outside the cluster");
     let api = format!("{}:6443", server.address(Network::Mgmt));

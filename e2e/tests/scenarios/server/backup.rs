@@ -14,7 +14,8 @@ fn a_backup_restores_the_server_on_a_new_machine() -> Result<()> {
     keeps_a_bounded_number(&server)?;
     site.types("pvecmctl server backup /root/pvecm.json.gz")?;
     refuses(&server, "pvecm-server backup /root/pvecm.json.gz", "exists")?;
-    let (copy, objects) = (server.sh("base64 pvecm.json.gz")?, identities(&server)?);
+    let copy = server.sh("base64 pvecm.json.gz")?;
+    let objects = identities(&server)?;
 
     server.crash()?;
     site.lab.wipe("w1")?;

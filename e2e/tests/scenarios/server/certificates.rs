@@ -10,7 +10,8 @@ use super::{PKI, Site, refuses};
 #[ignore = "runs with cargo xtask test --all"]
 fn certificates_are_renewed_before_and_after_they_expire() -> Result<()> {
     let site = Site::up("server-renew", 1, Level::Hosts)?;
-    let (server, node) = (site.server()?, site.lab.host("n1")?);
+    let server = site.server()?;
+    let node = site.lab.host("n1")?;
     let process = || server.sh("pidof kube-apiserver");
     let first = process()?;
     server.sh("systemctl start pvecm-server-renew")?;

@@ -14,7 +14,8 @@ const READY: &str = "pvecm-server status --wait 120";
 #[ignore = "runs with cargo xtask test --all"]
 fn a_confined_server_accepts_no_earlier_credential_after_new_keys() -> Result<()> {
     let lab = formed(Options { hosts: 2, ..Options::scenario("keys") }, &["n1", "n2"])?;
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     ports::the_installation_names_a_taken_port(&n1)?;
     ports::a_confined_server_adopts_the_cluster(&n1, &n2)?;
     n2.sh("dpkg-deb --contents /var/lib/pvecm-agent/pvecm-server.deb > files
@@ -25,7 +26,8 @@ fn a_confined_server_accepts_no_earlier_credential_after_new_keys() -> Result<()
 }
 
 fn new_keys_end_every_credential(lab: &Lab) -> Result<()> {
-    let (n1, n2) = (lab.host("n1")?, lab.host("n2")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
     let requests = one_request_for_each_credential(&n1, &n2)?;
     // A restart with the same keys ends none of them.
     n1.sh(&format!("systemctl restart pvecm-server; {READY}"))?;

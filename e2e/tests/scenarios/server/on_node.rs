@@ -30,7 +30,8 @@ pub fn formed(options: Options, nodes: &[&str]) -> Result<Lab> {
 pub fn adopted(options: Options, nodes: &[&str]) -> Result<Lab> {
     let lab = formed(options, nodes)?;
     let n1 = lab.host("n1")?;
-    let (before, began) = (footprint(&lab, nodes)?, now_ms());
+    let before = footprint(&lab, nodes)?;
+    let began = now_ms();
     let output = install_and_adopt(&n1)?;
     ensure!(output.matches("exit code 0").count() == 2, "a command has failed");
     is_brief(output.split("exit code 0").nth(1).unwrap_or_default())?;
@@ -64,7 +65,8 @@ pub fn install_and_adopt(node: &Host<'_>) -> Result<String> {
 pub fn allow_login(from: &Host<'_>, to: &Host<'_>) -> Result<()> {
     let key = from.sh("cat .ssh/id_rsa.pub")?;
     to.sh(&format!("echo '{}' >> .ssh/authorized_keys2", key.trim()))?;
-    let (name, address) = (to.name(), to.address(pvecm_e2e::network::Network::Mgmt));
+    let name = to.name();
+    let address = to.address(pvecm_e2e::network::Network::Mgmt);
     from.sh(&format!("ssh-keyscan {name} {address} >> .ssh/known_hosts")).map(drop)
 }
 
@@ -72,7 +74,8 @@ pub fn allow_login(from: &Host<'_>, to: &Host<'_>) -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn the_servers_own_node_is_repaired_moved_and_renamed_but_not_removed() -> Result<()> {
     let lab = adopted(Options::scenario("own-node"), &HOSTS)?;
-    let (n1, began) = (lab.host("n1")?, now_ms());
+    let n1 = lab.host("n1")?;
+    let began = now_ms();
     expect_on(&n1, "node remove n1 --yes", 1, &["n1 runs the server", "kubectl pvecm adopt"])?;
     n1.sh("systemctl stop pve-cluster; head -c 8192 /dev/urandom > /var/lib/pve-cluster/config.db
            systemctl start pve-cluster || true")?;
@@ -104,7 +107,9 @@ fn the_servers_own_node_is_repaired_moved_and_renamed_but_not_removed() -> Resul
 fn a_witness_without_an_agent_votes_also_after_later_joins() -> Result<()> {
     let options = Options { hosts: 4, witnesses: 1, ..Options::scenario("plain-witness") };
     let lab = adopted(options, &["n1", "n2"])?;
-    let (n1, n2, w1) = (lab.host("n1")?, lab.host("n2")?, lab.host("w1")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let w1 = lab.host("w1")?;
     // A stand-in for a Raspberry Pi: dpkg reports another architecture.
     let dpkg = "#!/bin/sh\n[ \"$1\" != --print-architecture ] || exec echo arm64\nexec /usr/bin/dpkg \"$@\"\n";
     w1.write_file("/usr/sbin/dpkg", dpkg.as_bytes(), 0o755)?;

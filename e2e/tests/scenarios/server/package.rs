@@ -35,7 +35,8 @@ fn survives_an_upgrade_and_removal_and_reinstallation() -> Result<()> {
     refuses(&server, INSTALL, "The upgrade needs a backup")?;
     server.sh("cd /var/backups; rm pvecm-server; mv kept pvecm-server")?;
 
-    let (before, operator) = (backups(&server)?, server.sh("pidof pvecm-operator")?);
+    let before = backups(&server)?;
+    let operator = server.sh("pidof pvecm-operator")?;
     site.types(INSTALL)?;
     ensure!(backups(&server)? == before + 1, "the upgrade took no backup");
     ensure!(server.sh("pidof pvecm-operator")? != operator, "the operator was not restarted");
@@ -70,7 +71,8 @@ fn backups(server: &Host<'_>) -> Result<usize> {
 #[ignore = "runs with cargo xtask test --all"]
 fn leaves_other_software_alone() -> Result<()> {
     let site = Site::up("server-beside", 1, Level::Hosts)?;
-    let (server, member) = (site.server()?, site.lab.host("n1")?);
+    let server = site.server()?;
+    let member = site.lab.host("n1")?;
     server.sh("apt-get install --yes /usr/share/pvecm-server/pvecm-agent.deb")?;
     server.sh(MAKE_KUBECTL)?;
     ensure!(server.sh("dpkg -i other.deb >&2; kubectl")? == "other\n", "ours hides the other");

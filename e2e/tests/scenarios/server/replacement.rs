@@ -14,7 +14,8 @@ const READY: &str = "kubectl pvecm status | grep ': Ready'";
 #[test]
 fn a_survivor_without_quorum_replaces_the_server_and_recovers() -> Result<()> {
     let lab = adopted(Options::scenario("replace"), &HOSTS)?;
-    let (n1, n3) = (lab.host("n1")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n3 = lab.host("n3")?;
     // A stand-in for a mail server.
     n3.write_file("/usr/sbin/sendmail", b"#!/bin/sh\ncat >> /var/mail/sent\n", 0o755)?;
     let delay =
@@ -52,12 +53,15 @@ fn a_survivor_without_quorum_replaces_the_server_and_recovers() -> Result<()> {
 fn an_old_server_returns_with_an_approved_change_and_runs_nothing() -> Result<()> {
     let lab =
         adopted(Options { hosts: 4, witnesses: 1, ..Options::scenario("old-server") }, &FOUR)?;
-    let (n1, n2, n3) = (lab.host("n1")?, lab.host("n2")?, lab.host("n3")?);
+    let n1 = lab.host("n1")?;
+    let n2 = lab.host("n2")?;
+    let n3 = lab.host("n3")?;
     for node in [&n1, &n2, &n3] {
         allow_login(node, &lab.host("w1")?)?;
     }
     expect_on(&n1, "qdevice add root@w1 --yes", 0, &["Ready"])?;
-    let (settings, conf) = (n1.sh(SETTINGS)?, n1.sh("cat /etc/pve/corosync.conf")?);
+    let settings = n1.sh(SETTINGS)?;
+    let conf = n1.sh("cat /etc/pve/corosync.conf")?;
     approve_without_start(&lab, &n1)?;
     n1.crash()?;
     wait_for(&lab, "n2", "corosync-quorumtool -s | grep '^Nodes: *3$'")?;

@@ -93,7 +93,8 @@ impl Browser {
 #[ignore = "runs with cargo xtask test --all"]
 fn a_link_move_finishes_across_an_upgrade_of_the_previous_server() -> Result<()> {
     let site = previous_site("server-upgrade")?;
-    let (server, blocked) = (site.server()?, site.lab.host("n3")?);
+    let server = site.server()?;
+    let blocked = site.lab.host("n3")?;
     let operator = || server.sh("sha256sum </proc/$(pidof pvecm-operator)/exe");
     let previous_operator = operator()?;
     let browser = Browser::log_in(&server, "anna")?;
@@ -193,13 +194,15 @@ fn has_content_of_backup(server: &Host<'_>) -> Result<()> {
     let read = |file: &str| -> Result<Value> {
         Ok(serde_json::from_str(&server.run(&["gzip", "--decompress", "--stdout", file])?)?)
     };
-    let (stored, present) = (read(BACKUP)?, read(server.sh("pvecm-server backup")?.trim())?);
+    let stored = read(BACKUP)?;
+    let present = read(server.sh("pvecm-server backup")?.trim())?;
     for pointer in ["/config", "/identity/caKey", "/identity/serviceAccountKey"] {
         ensure!(stored.pointer(pointer) == present.pointer(pointer), "{pointer} differs");
     }
     server.sh(&format!("openssl verify -CAfile {PKI}/ca.crt {PKI}/apiserver.crt"))?;
     let entries = |backup: &Value| backup["entries"].as_array().cloned().context("no entries");
-    let (kept, mut compared) = (entries(&present)?, 0);
+    let kept = entries(&present)?;
+    let mut compared = 0;
     for entry in entries(&stored)? {
         let key = entry["key"].as_str().context("an entry has no key")?;
         let is_kept = kept.iter().any(|own| own["key"] == key);

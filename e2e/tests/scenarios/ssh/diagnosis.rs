@@ -29,7 +29,8 @@ fn each_problem_is_listed_with_a_repair_that_works() -> Result<()> {
     build_troubled_cluster(&lab)?;
     lab.install_agents()?;
     let running = ["n1", "n2"];
-    let (before, began) = (footprint(&lab, &running)?, now_ms());
+    let before = footprint(&lab, &running)?;
+    let began = now_ms();
     crash(&lab, "n3")?;
 
     let problems = [OFF, NEVER_JOINED, HALF_REMOVED, LEFTOVER];

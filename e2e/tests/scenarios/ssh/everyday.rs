@@ -68,10 +68,8 @@ fn edits_are_undone_and_none_is_lost() -> Result<()> {
         "migration set --network 10.51.0.0/24",
     ] {
         desk.sh(&format!("kubectl-pvecm {command} --dry-run -o yaml > edited.yaml"))?;
-        let (of_command, of_file) = (
-            expect(&lab, &format!("{command} --dry-run --verbose"), 0, &[])?,
-            expect(&lab, &format!("plan {CLUSTER} -f edited.yaml"), 0, &[])?,
-        );
+        let of_command = expect(&lab, &format!("{command} --dry-run --verbose"), 0, &[])?;
+        let of_file = expect(&lab, &format!("plan {CLUSTER} -f edited.yaml"), 0, &[])?;
         ensure!(of_command.starts_with(of_file.trim_end()), "the plans differ");
     }
     is_undone(&lab, || run(&lab, "link add 10.51.0.0/24"))?;

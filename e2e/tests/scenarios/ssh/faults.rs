@@ -70,14 +70,17 @@ fn a_second_run_completes_after_a_kill_at_each_step() -> Result<()> {
 fn on_unmanaged_cluster(name: &str, work: impl FnOnce(&Lab) -> Result<()>) -> Result<()> {
     let lab = lab_with_chart(name)?;
     unmanaged_cluster(&lab)?;
-    let (before, began) = (footprint(&lab, &HOSTS)?, now_ms());
+    let before = footprint(&lab, &HOSTS)?;
+    let began = now_ms();
     without_leaks(&lab, || work(&lab))?;
     ensure!(footprint(&lab, &HOSTS)? == before, "a file of corosync has changed");
     undisturbed(&lab, &HOSTS, began)
 }
 
 fn failed_logins(lab: &Lab) -> Result<()> {
-    let (desk, n2, n3) = (lab.host("w1")?, lab.host("n2")?, lab.host("n3")?);
+    let desk = lab.host("w1")?;
+    let n2 = lab.host("n2")?;
+    let n3 = lab.host("n3")?;
     n3.block_from(&desk, Network::Net0)?;
     is_refused(lab, ADOPT, "n3: failed: cannot reach root@n3")?;
     n3.heal(Network::Net0)?;

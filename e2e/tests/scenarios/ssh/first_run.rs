@@ -50,7 +50,8 @@ fn works_offline(name: &str, release: Release, go_offline: &str) -> Result<()> {
 }
 
 fn moves_the_link(lab: &Lab) -> Result<()> {
-    let (began, ready) = (now_ms(), format!("{CLUSTER}: Ready"));
+    let began = now_ms();
+    let ready = format!("{CLUSTER}: Ready");
     lab.host("w1")?.sh(&format!("sed -i 's/10[.]50[.]0[.]/10.52.0./' {CLUSTER}.yaml"))?;
     let command = format!("apply -f {CLUSTER}.yaml --yes --timeout 3m");
     let output = expect(lab, &command, 0, &["link 0 gets 10.52.0.1 on n1", &ready])?;
@@ -95,7 +96,8 @@ fn the_same_server_is_a_witness_on_debian_12() -> Result<()> {
 fn serves_as_witness(name: &str, debian: Option<Release>) -> Result<()> {
     let lab = lab_of(name, 5, debian)?;
     adopt(&lab)?;
-    let (desk, pair) = (lab.host("w1")?, ["n4", "n5"]);
+    let desk = lab.host("w1")?;
+    let pair = ["n4", "n5"];
     allow_login(&lab, &pair)?;
     expect(&lab, "host enrol --ssh n4 n5", 0, &[])?;
     expect(&lab, "host enrol --witness --ssh localhost", 0, &["w1: connected"])?;
@@ -125,7 +127,8 @@ fn lab_of(name: &str, hosts: u8, debian: Option<Release>) -> Result<Lab> {
 fn adopt(lab: &Lab) -> Result<String> {
     let desk = lab.host("w1")?;
     desk.write_file("/root/.ssh/config", b"Host pve1\n  HostName n1\n", 0o600)?;
-    let (before, began) = (footprint(lab, &HOSTS)?, now_ms());
+    let before = footprint(lab, &HOSTS)?;
+    let began = now_ms();
     let all = types(&desk, &commands_of("operator/docs/install.md", "## On a separate machine")?)?;
     ensure!(all.matches("exit code 0").count() == 2, "a command has failed");
     expect(lab, "status", 0, &[&format!("{CLUSTER}: Ready")])?;
@@ -141,7 +144,8 @@ fn adopt(lab: &Lab) -> Result<String> {
 /// only answer that it gives is one yes.
 pub fn types(host: &Host<'_>, lines: &[String]) -> Result<String> {
     server::upload(host)?;
-    let (mut all, start) = (String::new(), Instant::now());
+    let mut all = String::new();
+    let start = Instant::now();
     for line in lines {
         let script = format!("{line}; echo exit code $?");
         let terminal = ["timeout", "300", "script", "--quiet", "--command", &script, "/dev/null"];

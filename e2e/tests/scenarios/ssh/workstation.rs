@@ -60,7 +60,8 @@ pub fn allow_login(lab: &Lab, names: &[&str]) -> Result<()> {
 
 /// Replaces the workstation's entry for a host in `known_hosts`.
 pub fn learn_host_key(desk: &Host<'_>, host: &Host<'_>) -> Result<()> {
-    let (name, address) = (host.name(), host.address(pvecm_e2e::network::Network::Net0));
+    let name = host.name();
+    let address = host.address(pvecm_e2e::network::Network::Net0);
     let key = host.run(&["cat", "/etc/ssh/ssh_host_ed25519_key.pub"])?;
     let file = "/root/.ssh/known_hosts";
     let entry = format!("{name},{address} {}", key.trim());

@@ -61,7 +61,8 @@ impl Browser {
             let mut messages = messages.filter_map(|bytes| serde_json::from_slice(&bytes).ok());
             messages.try_for_each(|message| sender.send(message))
         });
-        let (session, errors) = (None, Vec::new());
+        let session = None;
+        let errors = Vec::new();
         let mut browser =
             Self { process, requests, messages, last_id: 0, session, errors, _profile: profile };
         browser.attach().context("cannot start chromium; is it installed?")?;

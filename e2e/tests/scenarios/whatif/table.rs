@@ -31,7 +31,9 @@ const fn nodes(nodes: usize) -> Case {
 }
 
 const fn votes(votes: &'static [u32]) -> Case {
-    let (lose, cut, partition) = ("", "", "");
+    let lose = "";
+    let cut = "";
+    let partition = "";
     Case { votes, links: 1, quorum: "", device: None, lose, cut, partition, always: false }
 }
 

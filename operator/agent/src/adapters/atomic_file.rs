@@ -28,7 +28,8 @@ fn write_temporary(path: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTemp
 
 /// Replaces a file atomically. After a crash it has either the old or the new contents.
 pub fn replace_file(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    let (directory, file) = (directory_of(path), write_temporary(path, bytes, mode)?);
+    let directory = directory_of(path);
+    let file = write_temporary(path, bytes, mode)?;
     file.as_file().sync_all()?;
     file.persist(path).map_err(|failed| failed.error)?;
     File::open(directory)?.sync_all()

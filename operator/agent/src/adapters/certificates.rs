@@ -86,7 +86,8 @@ impl NodeCertificates {
             fs::write(directory.join("noise.txt"), noise().map_err(CertificateStore)?)
                 .map_err(CertificateStore)?;
             let subject = format!("CN={}", spec.cluster);
-            let (request, noise) = (path(directory, REQUEST_FILE), path(directory, "noise.txt"));
+            let request = path(directory, REQUEST_FILE);
+            let noise = path(directory, "noise.txt");
             nss(directory, &["-R", "-s", &subject, "-o", &request, "-z", &noise])
         })
     }
@@ -161,7 +162,8 @@ impl NodeCertificates {
         if !self.stored(STAGED).is_some_and(|laid| laid.is_issued()) {
             return Ok(());
         }
-        let (in_use, laid) = (self.directory(IN_USE), self.directory(STAGED));
+        let in_use = self.directory(IN_USE);
+        let laid = self.directory(STAGED);
         let mark = laid.join(EXCHANGED_FILE);
         replace_file(&mark, attempt_id(attempt).as_bytes(), 0o660).map_err(CertificateStore)?;
         if in_use.exists() {
@@ -172,7 +174,8 @@ impl NodeCertificates {
     }
 
     fn swap_back(&self, attempt: Attempt) -> Result<(), HostError> {
-        let (in_use, before) = (self.directory(IN_USE), self.directory(PREVIOUS));
+        let in_use = self.directory(IN_USE);
+        let before = self.directory(PREVIOUS);
         let mark = read_optional(&in_use.join(EXCHANGED_FILE)).map_err(CertificateStore)?;
         if mark.is_some_and(|mark| mark == attempt_id(attempt).as_bytes()) {
             self.set_aside(STAGED, attempt)?;

@@ -491,7 +491,8 @@ impl Corosync for RealCorosync {
             let (ring, members) = lock(&MEMBERSHIP).clone();
             let links = reader.links(&values);
             let votes = reader.votes(&members);
-            let (device, started) = (reader.device()?, started());
+            let device = reader.device()?;
+            let started = started();
             let local = reader.local();
             Some(CorosyncView {
                 values,

@@ -297,7 +297,8 @@ mod tests {
     #[test]
     fn ring_ids_are_archived() {
         let directory = tempfile::tempdir().unwrap();
-        let (rings, kept) = (directory.path().join("rings"), directory.path().join("kept"));
+        let rings = directory.path().join("rings");
+        let kept = directory.path().join("kept");
         fs::create_dir_all(rings.join("folder")).unwrap();
         fs::write(rings.join("ringid_3"), "8").unwrap();
         let to = kept.display().to_string();

@@ -83,7 +83,8 @@ struct Generation {
 }
 
 fn generation(database: &Path) -> Option<Generation> {
-    let (file, mut header) = (fs::metadata(database).ok()?, [0; 32]);
+    let file = fs::metadata(database).ok()?;
+    let mut header = [0; 32];
     let log_header = match File::open(log_of(database)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         log => {
@@ -224,10 +225,12 @@ impl<'a> RealSnapshot<'a> {
             generation.inode,
             created.and_then(|it| it.duration_since(UNIX_EPOCH).ok())
         );
-        let (mut listing, mut inodes) = (Listing { file, ..Listing::default() }, BTreeMap::new());
+        let mut listing = Listing { file, ..Listing::default() };
+        let mut inodes = BTreeMap::new();
         let mut query = connection
             .prepare("SELECT inode, parent, name, version, writer, mtime, type FROM tree")?;
-        let (mut rows, mut tip) = (query.query([])?, None);
+        let mut rows = query.query([])?;
+        let mut tip = None;
         while let Some(row) = rows.next()? {
             let version = row.get(3).map(i64::cast_unsigned)?;
             let stamp = Stamp { version, writer: row.get(4)?, mtime: row.get(5)? };

@@ -181,7 +181,8 @@ mod tests {
         let (directory, pmxcfs) = files(&[]);
         let real = RealGuestFiles { pmxcfs, staging: directory.path().join("import") };
         real.stage(&[(ImportFile::Vm(99), Vec::new())].into()).unwrap();
-        let (vm, rules) = (ImportFile::Vm(100), ImportFile::Firewall(100));
+        let vm = ImportFile::Vm(100);
+        let rules = ImportFile::Firewall(100);
         let all = [vm, ImportFile::Container(101), rules, ImportFile::Storages];
         real.stage(&all.map(|file| (file, relative(file).into_bytes())).into()).unwrap();
         fs::write(real.staging.join("lxc/102.bak"), "not a guest").unwrap();

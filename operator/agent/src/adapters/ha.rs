@@ -174,7 +174,8 @@ mod tests {
     fn only_the_placeholder_of_a_removed_node_is_ever_deleted() {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir(root.path().join("nodes")).unwrap();
-        let (manager, n3) = (HaManager::new(root.path(), "n1".to_owned()), "n3".parse().unwrap());
+        let manager = HaManager::new(root.path(), "n1".to_owned());
+        let n3 = "n3".parse().unwrap();
         let directory = root.path().join("nodes/n3");
         manager.keep_lrm_status(&n3).unwrap();
         assert_eq!(

@@ -56,7 +56,8 @@ pub(super) fn addresses() -> io::Result<Vec<Address>> {
         // On a point-to-point link, `IFA_ADDRESS` is the other end.
         let ip = find(attributes, libc::IFA_LOCAL).or_else(|| find(attributes, libc::IFA_ADDRESS));
         let interface = name(parse_u32(&header[4..]).ok()?).ok()?;
-        let (prefix, is_rejected) = (header[1], header[2] & IFA_F_DADFAILED != 0);
+        let prefix = header[1];
+        let is_rejected = header[2] & IFA_F_DADFAILED != 0;
         Some(Address { interface, ip: parse_ip(ip?).ok()?, prefix, is_rejected })
     };
     let messages = request(libc::RTM_GETADDR, NLM_F_DUMP, vec![0; ADDRESS_HEADER])?;

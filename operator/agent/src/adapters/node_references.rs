@@ -275,7 +275,8 @@ fn archive_lines(
 ) -> io::Result<()> {
     let path = files.root().join("priv").join(name);
     let Some(bytes) = read_cluster_file(&path)? else { return Ok(()) };
-    let (mut removed, mut kept) = (Vec::new(), Vec::new());
+    let mut removed = Vec::new();
+    let mut kept = Vec::new();
     for line in bytes.split_inclusive(|byte| *byte == b'\n') {
         match action(&String::from_utf8_lossy(line)) {
             LineAction::Keep => kept.extend_from_slice(line),
@@ -300,7 +301,8 @@ fn move_directory(from: &Path, to: &Path, guests: Guests) -> io::Result<()> {
         return Ok(());
     }
     for entry in entries(from)? {
-        let (path, name) = (entry.path(), entry.file_name());
+        let path = entry.path();
+        let name = entry.file_name();
         if entry.file_type()?.is_dir() {
             move_directory(&path, &to.join(&name), guests)?;
         } else if guests == Guests::Stay && guest_id(&path).is_some() {
@@ -320,9 +322,11 @@ fn merge_directory(root: &Path, from: &str, to: &Path, permit: MovePermit<'_>) -
         result.or_else(|error| if path.exists() { Err(error) } else { Ok(()) })
     };
     fs::create_dir_all(to)?;
-    let (directory, mut result) = (root.join(from), Ok(()));
+    let directory = root.join(from);
+    let mut result = Ok(());
     for entry in entries(&directory)? {
-        let (path, target) = (entry.path(), to.join(entry.file_name()));
+        let path = entry.path();
+        let target = to.join(entry.file_name());
         let relative = format!("{from}/{}", entry.file_name().to_string_lossy());
         let moved = if path.is_dir() {
             merge_directory(root, &relative, &target, permit)
@@ -373,7 +377,9 @@ pub(super) mod tests {
 
     pub(in crate::adapters) fn tombstone() -> Tombstone {
         let node_id = 4.try_into().unwrap();
-        let (name, machine_id, keeps_key) = ("n4".parse().unwrap(), None, None);
+        let name = "n4".parse().unwrap();
+        let machine_id = None;
+        let keeps_key = None;
         Tombstone { name, node_id, machine_id, keeps_key, lives_alone: false }
     }
 
@@ -448,7 +454,8 @@ pub(super) mod tests {
     fn a_file_that_may_not_move_yet_does_not_hold_up_the_others() {
         let [busy, free] = ["nodes/old/lxc/100.conf", "nodes/old/qemu-server/101.conf"];
         let (directory, real) = files(&[(busy, "ct"), (free, "vm")]);
-        let (root, former) = (directory.path(), "old".parse().unwrap());
+        let root = directory.path();
+        let former = "old".parse().unwrap();
         let refused = real.take_directory(&former, &|path| {
             if path == busy { Err(io::Error::other("in use")) } else { Ok(None) }
         });

@@ -43,7 +43,8 @@ impl Queue<'_> {
     /// Waits for the worker, and returns whether it has finished. A notification that it has not begun
     /// is taken back, because each further attempt would add a copy that arrives much later.
     pub fn wait(&self, id: &str) -> Result<bool, HostError> {
-        let (name, end) = (format!("notification-{id}"), Instant::now() + self.timeout);
+        let name = format!("notification-{id}");
+        let end = Instant::now() + self.timeout;
         let is_own = |entry: &fs::DirEntry| entry.file_name().to_string_lossy().starts_with(&name);
         while entries(self.directory)?.iter().any(is_own) {
             if Instant::now() >= end {

@@ -298,7 +298,8 @@ mod tests {
     #[test]
     fn recognises_only_its_own_lock_after_a_crash() {
         let directory = tempfile::tempdir().unwrap();
-        let (path, note) = (directory.path().join("lock"), directory.path().join("note"));
+        let path = directory.path().join("lock");
+        let note = directory.path().join("note");
         assert!(try_to_take(&path, &note).unwrap());
         assert!(try_to_take(&path, &note).unwrap(), "a restarted agent reuses its lock");
         keep(&path, 50);
@@ -314,7 +315,8 @@ mod tests {
     #[test]
     fn recognises_its_lock_after_a_crash_during_renewal() {
         let directory = tempfile::tempdir().unwrap();
-        let (path, note) = (directory.path().join("lock"), directory.path().join("note"));
+        let path = directory.path().join("lock");
+        let note = directory.path().join("note");
         fs::create_dir(&path).unwrap();
         assert!(!was_left_behind(&path, &note), "no mtime is recorded");
         assert!(renew(&path, &note, 50, |path| keep(path, 50)));

@@ -65,7 +65,8 @@ impl HostSettings for RealSettings {
     fn write_text(&self, path: &str, text: &str) -> io::Result<()> {
         let bytes = if path == HOSTS { encode(text) } else { text.into() };
         let path = &fs::canonicalize(path).unwrap_or_else(|_| path.into());
-        let (directory, known) = (path.parent().unwrap_or(path), fs::metadata(path));
+        let directory = path.parent().unwrap_or(path);
+        let known = fs::metadata(path);
         if !text.is_empty() {
             fs::create_dir_all(directory)?;
             return replace_file(path, &bytes, known.map_or(0o644, |it| it.permissions().mode()));

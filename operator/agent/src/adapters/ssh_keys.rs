@@ -412,7 +412,8 @@ mod tests {
     #[test]
     fn host_key_is_published_when_an_older_pvecm_omits_it() {
         let root = tempfile::tempdir().unwrap();
-        let (keys, own) = ("pve/priv/authorized_keys", "ssh/authorized_keys");
+        let keys = "pve/priv/authorized_keys";
+        let own = "ssh/authorized_keys";
         let does = format!(
             "cd {}; cp ssh/id_rsa.pub {keys}; ln -s $PWD/{keys} {own}",
             root.path().display()

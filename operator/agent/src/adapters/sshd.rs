@@ -93,7 +93,8 @@ mod tests {
 
     #[test]
     fn sshd_runs_again_only_after_a_change() {
-        let (login, runs) = (RootLogin::default(), Cell::new(0));
+        let login = RootLogin::default();
+        let runs = Cell::new(0);
         let config = |_| {
             runs.set(runs.get() + 1);
             Some("permitrootlogin yes\n".to_owned())

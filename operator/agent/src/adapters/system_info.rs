@@ -156,7 +156,9 @@ fn is_served(table: impl BufRead, port: u16) -> bool {
     const LISTENS: &str = "0A";
     let sockets = table.lines().skip(1).map_while(Result::ok).map_while(|line| {
         let mut fields = line.split_whitespace().skip(1);
-        let (own, _, state) = (fields.next()?, fields.next()?, fields.next()?);
+        let own = fields.next()?;
+        let _ = fields.next()?;
+        let state = fields.next()?;
         (state == LISTENS).then(|| own.rsplit(':').next().map(str::to_owned))?
     });
     let port_hex = format!("{port:04X}");

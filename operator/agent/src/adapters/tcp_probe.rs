@@ -63,7 +63,8 @@ mod tests {
     #[test]
     fn a_port_is_unreachable_once_its_listener_is_gone() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (address, probe) = (listener.local_addr().unwrap(), TcpProbe::default());
+        let address = listener.local_addr().unwrap();
+        let probe = TcpProbe::default();
         assert!(!fails(address));
         drop(listener);
         assert!(!probe.is_unreachable(address), "no attempt has finished yet");

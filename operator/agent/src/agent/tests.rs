@@ -68,7 +68,8 @@ fn link(number: u32) -> LinkNumber {
 fn member(text: &str) -> (FakeHost, Agent) {
     let fake = FakeHost::member(text);
     for number in [0, 1] {
-        let (interface, cidr) = (format!("net{number}"), format!("10.{number}.0.1/24"));
+        let interface = format!("net{number}");
+        let cidr = format!("10.{number}.0.1/24");
         fake.world().nics.push(InterfaceAddress { interface, cidr });
         fake.world().links.extend([2, 3].map(|id| ((node(id), link(number)), true)));
     }

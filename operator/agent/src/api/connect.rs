@@ -57,7 +57,8 @@ pub fn read_bootstrap(path: &Path) -> anyhow::Result<Bootstrap> {
 /// Returns a client that reads its token from the state directory.
 pub fn client(bootstrap: &Bootstrap, bootstrap_path: &Path) -> anyhow::Result<Client> {
     let state = Path::new(STATE_FOLDER);
-    let (authority, token) = (state.join(AUTHORITY), state.join(TOKEN));
+    let authority = state.join(AUTHORITY);
+    let token = state.join(TOKEN);
     if is_newer(bootstrap_path) {
         replace_file(&token, usable_token(state, bootstrap)?.as_bytes(), 0o600)?;
         replace_file(&authority, bootstrap.certificate_authority.as_bytes(), 0o644)?;
@@ -113,7 +114,8 @@ fn assemble(
     token: impl Fn() -> io::Result<String> + Clone + Send + 'static,
 ) -> anyhow::Result<Client> {
     let base = BaseUriLayer::new(server(bootstrap)?);
-    let (tls, urls) = (tls(authority, bootstrap.tls_server_name.clone())?, urls(bootstrap)?);
+    let tls = tls(authority, bootstrap.tls_server_name.clone())?;
+    let urls = urls(bootstrap)?;
     // The race includes the handshake, because another machine may have a former address.
     let mut connector = TimeoutConnector::new(service_fn(move |_: Uri| {
         first_success(urls.iter().map(|url| tls.clone().oneshot(url.clone())))

@@ -149,7 +149,8 @@ async fn connect(name: String, port: u16) -> Result<(), ConnectivityError> {
 
 fn unreached(bootstrap: &Bootstrap, error: &anyhow::Error) -> ConnectivityError {
     let Bootstrap { namespace, host, server, .. } = bootstrap;
-    let (own, why) = (format!("{namespace}/{host}"), format!("{error:#}"));
+    let own = format!("{namespace}/{host}");
+    let why = format!("{error:#}");
     match error.downcast_ref() {
         Some(kube::Error::Api(status)) if status.code == 401 => {
             let end = token_end(&bootstrap.token).filter(|end| *end < Timestamp::now());

@@ -92,7 +92,8 @@ fn not_understood<T: PemLabel>(error: x509_cert::der::Error) -> CertificateError
 pub fn asks_for(request: &str, cluster: &ClusterName) -> Result<(), CertificateError> {
     let request = CertReq::from_pem(request).map_err(not_understood::<CertReq>)?;
     if !is_named(&request.info.subject, cluster) {
-        let (subject, cluster) = (request.info.subject, cluster.clone());
+        let subject = request.info.subject;
+        let cluster = cluster.clone();
         return Err(CertificateError::RequestForOtherName { subject, cluster });
     }
     if !request.info.attributes.is_empty() {
@@ -118,7 +119,8 @@ pub fn is_for(
     authority: &str,
 ) -> Result<(), CertificateError> {
     let parse = |pem| Certificate::from_pem(pem).map_err(not_understood::<Certificate>);
-    let (issued, authority) = (parse(certificate)?, parse(authority)?);
+    let issued = parse(certificate)?;
+    let authority = parse(authority)?;
     let named = &issued.tbs_certificate.subject;
     if !is_named(named, cluster) {
         return Err(CertificateError::OtherCluster {
@@ -149,14 +151,16 @@ pub fn opens(
 /// Checks that a certificate matches the request and is signed by this witness.
 pub fn answers(certificate: &str, request: &str, authority: &str) -> Result<(), CertificateError> {
     let parse = |pem| Certificate::from_pem(pem).map_err(not_understood::<Certificate>);
-    let (issued, authority) = (parse(certificate)?, parse(authority)?);
+    let issued = parse(certificate)?;
+    let authority = parse(authority)?;
     let request = CertReq::from_pem(request).map_err(not_understood::<CertReq>)?;
     let of = &issued.tbs_certificate;
     if of.subject_public_key_info != request.info.public_key {
         return Err(CertificateError::OtherKey);
     }
     if of.subject != request.info.subject {
-        let (subject, requested) = (of.subject.clone(), request.info.subject);
+        let subject = of.subject.clone();
+        let requested = request.info.subject;
         return Err(CertificateError::OtherSubject { subject, requested });
     }
     if !is_signed(&issued, &authority) {

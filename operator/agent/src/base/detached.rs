@@ -70,7 +70,8 @@ mod tests {
         let answer = Answer { stdout: "two\nlines\n".to_owned(), exit_code: 1 };
         let entries = "a warning\n{\"level\":\"WARN\"}\n";
         let output = format!("{entries}{}\nlater", serde_json::json!(answer));
-        let (mut unread, mut log) = (output.as_bytes(), Vec::new());
+        let mut unread = output.as_bytes();
+        let mut log = Vec::new();
         assert_eq!(read_answer(&mut unread, &mut log).unwrap(), answer);
         assert_eq!(log, entries.as_bytes());
         assert_eq!(unread, b"later");

@@ -93,7 +93,8 @@ async fn refuse_old_disk() -> anyhow::Result<()> {
 
 /// Records which server the new one replaces, and retires that server if it runs on this host.
 fn record_server(new: &Bootstrap, replaced: Option<&Bootstrap>) -> anyhow::Result<()> {
-    let (id, now) = (server::id_of(&new.certificate_authority), jiff::Timestamp::now().as_second());
+    let id = server::id_of(&new.certificate_authority);
+    let now = jiff::Timestamp::now().as_second();
     let former = server::enrolled(replaced.unwrap_or(new))?;
     let record = EnrolledServer::new(id, new.server.clone(), now, Some(former));
     server::store_enrolled(&record).context("cannot record the server")?;
@@ -148,7 +149,8 @@ fn read(text: &str, hostname: &str, other_name: bool) -> anyhow::Result<Bootstra
             "the input is not the complete output of `pvecmctl host enrol NAME` ({why})"
         ))
     })?;
-    let (own, named) = (hostname.to_lowercase(), bootstrap.host.as_str());
+    let own = hostname.to_lowercase();
+    let named = bootstrap.host.as_str();
     if own != named && !other_name {
         bail!(unchanged(format!(
             "this file is for {named}, and this machine is {own}; if this machine's PveHost \

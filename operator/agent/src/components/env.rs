@@ -32,7 +32,9 @@ pub(crate) struct Env {
 
 impl Env {
     pub fn new(host: Host, name: HostName, identity: Identity) -> Self {
-        let (state, agents, api) = (HostState::default(), BTreeSet::new(), ApiCache::default());
+        let state = HostState::default();
+        let agents = BTreeSet::new();
+        let api = ApiCache::default();
         Self { host, name, identity, state, silence: Silence::default(), agents, api }
     }
 

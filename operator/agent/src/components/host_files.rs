@@ -145,7 +145,8 @@ fn newer(
     let mut news = Documents::new();
     for text in heard.values().filter_map(|other| other.document.as_ref()) {
         let Ok(document) = Document::parse(text.as_bytes()) else { continue };
-        let (rank, node) = (document.rank(text), document.node);
+        let rank = document.rank(text);
+        let node = document.node;
         let known = news.get(&node).or_else(|| stored.get(&node));
         if nodes.contains(&node) && known.is_none_or(|(known, _)| *known < rank) {
             news.insert(node, (rank, text.clone()));

@@ -158,7 +158,8 @@ impl Store {
 
     /// Each file that is missing, with its deletion.
     fn deleted_files(&self, deleted: &[&Version]) -> rusqlite::Result<Vec<DeletedFile>> {
-        let (mut files, configured) = (Vec::new(), self.guests()?);
+        let mut files = Vec::new();
+        let configured = self.guests()?;
         for deletion in deleted.iter().filter(|it| is_missed_when_lost(&it.path)) {
             let guest = configured_guest(&deletion.path);
             let has_moved = guest.is_some_and(|id| configured.contains(&id));

@@ -234,7 +234,8 @@ impl Store {
         let item = Item::of(&last.path);
         let (configurations, others): (Vec<_>, Vec<_>) =
             versions.iter().partition(|(lost, _)| configured_guest(&lost.path).is_some());
-        let (mut files, mut newest) = (Vec::new(), None);
+        let mut files = Vec::new();
+        let mut newest = None;
         for (lost, base) in others {
             let current = self.current(&lost.path)?.filter(|it| it.kind == Kind::File);
             files.push(LostFile {

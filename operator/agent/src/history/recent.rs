@@ -41,7 +41,8 @@ impl RecentChanges {
         if self.unread.is_empty() {
             return Ok(());
         }
-        let (index, hostname) = (GuestIndex::new(&store)?, host.machine.hostname());
+        let index = GuestIndex::new(&store)?;
+        let hostname = host.machine.hostname();
         for _ in 0..GUESTS_PER_POLL {
             let Some(unread) = self.unread.last_entry() else { break };
             let found = index.seen_events(*unread.get(), &hostname, state)?;

@@ -49,8 +49,8 @@ impl Recorder {
     /// Records the present state for a command or an action, which must not act on an older one.
     pub fn record_now(host: &Host, cause: Cause) -> Result<(), HistoryError> {
         const ATTEMPTS: usize = 5;
-        let (mut recorder, surroundings) =
-            (Self::default(), Surroundings::of(&observe_without_files(host)));
+        let mut recorder = Self::default();
+        let surroundings = Surroundings::of(&observe_without_files(host));
         for _ in 0..ATTEMPTS {
             if recorder.record(host, &surroundings, cause)? {
                 return Ok(());
@@ -249,7 +249,8 @@ impl Recorder {
     fn confirm_peers(&mut self, host: &Host, surroundings: &Surroundings) -> bool {
         let Some(known) = &mut self.known else { return false };
         let is_standalone = !known.listing.rows.contains_key(CONF);
-        let (lineage, now_ms) = (&mut known.state.lineage, host.clock.now().millis);
+        let lineage = &mut known.state.lineage;
+        let now_ms = host.clock.now().millis;
         is_standalone
             || lineage.confirm_peers(&surroundings.peers(host).unwrap_or_default(), now_ms)
     }
@@ -287,8 +288,10 @@ impl Recorder {
         let now_ms = host.clock.now().millis;
         let is_synchronising = self.is_synchronising(surroundings, now_ms);
         let Some(known) = &mut self.known else { return Ok(false) };
-        let (old, new) = (&known.listing, snapshot.map_or(&known.listing, Snapshot::listing));
-        let (is_member, peers) = (new.rows.contains_key(CONF), surroundings.peers(host));
+        let old = &known.listing;
+        let new = snapshot.map_or(&known.listing, Snapshot::listing);
+        let is_member = new.rows.contains_key(CONF);
+        let peers = surroundings.peers(host);
         // A joining pmxcfs keeps its empty database until corosync has connected, which can take long.
         if is_member && new.rows.len() == 1 && new.tip.is_of_new_database() {
             return Ok(false);
@@ -313,7 +316,8 @@ impl Recorder {
             state.lineage.forget_writers();
         }
         if is_member && !has_joined {
-            let (node, is_writable) = (surroundings.node.unwrap_or(0), surroundings.is_writable);
+            let node = surroundings.node.unwrap_or(0);
+            let is_writable = surroundings.is_writable;
             let group = Group { node, peers, is_writable };
             merge = state.lineage.observe(old, new, group, now_ms);
         } else {
@@ -370,7 +374,8 @@ fn has_joined(
     };
     // A snapshot that pmxcfs has overwritten is discarded before it is stored.
     let Ok(Content::File(bytes)) = snapshot.content(CONF) else { return Ok(false) };
-    let (old, new) = (recorded_conf(&Store::open(host)?)?, ConfFile::from(bytes));
+    let old = recorded_conf(&Store::open(host)?)?;
+    let new = ConfFile::from(bytes);
     let configs = old.as_ref().and_then(ConfFile::config).zip(new.config());
     Ok(configs.is_some_and(|(old, new)| is_other_cluster(old, new, &surroundings.hostname)))
 }

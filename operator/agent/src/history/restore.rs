@@ -97,7 +97,8 @@ fn check_again<'a>(
     whereabouts: &Whereabouts,
 ) -> Result<(Vec<&'a Restoration>, Vec<Refusal>), HistoryError> {
     let index = GuestIndex::new(store)?;
-    let (mut allowed, mut refusals) = (Vec::new(), Vec::new());
+    let mut allowed = Vec::new();
+    let mut refusals = Vec::new();
     for restoration in restorations {
         let again = match index.decide(restoration.request.clone(), whereabouts)? {
             Ok(again) => again,

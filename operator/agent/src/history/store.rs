@@ -280,7 +280,8 @@ impl Store {
     /// Adds a version. A write that has left the content as it was only renews the stamp.
     pub(super) fn add(&self, new: &NewVersion<'_>) -> rusqlite::Result<()> {
         let NewVersion { path, batch, cause, writing, stamp, content } = new;
-        let (number, current) = (stamp.version.cast_signed(), self.current(path)?);
+        let number = stamp.version.cast_signed();
+        let current = self.current(path)?;
         let id = current.as_ref().map(|version| version.id);
         if self.content(current.as_ref())? == *content {
             let renew = "UPDATE version SET number = ?, writer = ?, mtime = ? WHERE id = ?";
@@ -301,7 +302,8 @@ impl Store {
             Content::Directory => (Kind::Directory, None),
             Content::File(bytes) => (Kind::File, Some(bytes)),
         };
-        let (cause, kind) = (name_of(&CAUSES, cause), name_of(&KINDS, &kind));
+        let cause = name_of(&CAUSES, cause);
+        let kind = name_of(&KINDS, &kind);
         let insert = format!(
             "INSERT INTO version ({COLUMNS}, data) VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
         );

@@ -47,7 +47,8 @@ impl Surroundings {
             nodes.map(|it| (it.id.get(), it.name.to_string())).collect();
         let listed = names.iter().find(|(_, name)| **name == state.hostname).map(|(id, _)| *id);
         let running = state.corosync.as_ref().and_then(|corosync| corosync.local).map(NodeId::get);
-        let (hostname, node) = (state.hostname.clone(), running.or(listed));
+        let hostname = state.hostname.clone();
+        let node = running.or(listed);
         Self {
             is_mounted: state.mounted,
             is_writable: state.writable,

@@ -85,7 +85,8 @@ impl Question {
 
     /// Takes the locks first, so that no locked guest can start after the look at the processes.
     pub fn answer(&self, host: &Host, node: &str) -> (Answer, GuestLocks) {
-        let (mut answer, mut locks) = (Answer::default(), GuestLocks::default());
+        let mut answer = Answer::default();
+        let mut locks = GuestLocks::default();
         for path in self.configurations.iter().filter(|path| node_of(path) == Some(node)) {
             match host.guests.lock_guest(path) {
                 Ok(lock) => locks.0.push(lock),

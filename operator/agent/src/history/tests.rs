@@ -497,7 +497,8 @@ fn the_history_of_a_release_keeps_its_versions_and_its_state() {
         let released = rusqlite::Connection::open(node.path()).unwrap();
         let state: String =
             released.query_row("SELECT json FROM state", [], |row| row.get(0)).unwrap();
-        let (state, store) = (serde_json::from_str::<Value>(&state).unwrap(), node.store());
+        let state = serde_json::from_str::<Value>(&state).unwrap();
+        let store = node.store();
         assert_eq!(lost(&state, &json!(store.state().unwrap())), [""; 0]);
 
         let kinds = |path| -> Vec<_> {

@@ -174,7 +174,8 @@ impl Transaction<'_> {
             };
             let node = writer.and_then(|writer| self.surroundings.name_of(writer));
             let writing = Writing { time_secs: self.time_of(stamp), node };
-            let (batch, cause) = (self.batch(), self.observed.cause);
+            let batch = self.batch();
+            let cause = self.observed.cause;
             self.store.add(&NewVersion { path, batch, cause, writing, stamp, content })?;
         }
         Ok(())

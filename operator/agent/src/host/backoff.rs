@@ -81,7 +81,8 @@ impl Backoff {
             return;
         }
         self.is_running.store(true, Ordering::Release);
-        let (job, is_running) = (job(host.clone()), self.is_running.clone());
+        let job = job(host.clone());
+        let is_running = self.is_running.clone();
         let attempt = async move {
             let done = job.await.map_err(|error| error.to_string());
             tracing::warn!(what, ?done, "attempted to restart a daemon");

@@ -13,7 +13,8 @@ use crate::ports::Host;
 
 /// Reads the catalog. `removed` are the nodes that have left their directories behind.
 pub fn read_catalog(host: &Host, removed: &BTreeSet<String>) -> io::Result<Catalog> {
-    let (node, owners) = (host.machine.hostname(), host.node_files.guests()?);
+    let node = host.machine.hostname();
+    let owners = host.node_files.guests()?;
     let mut files = Files::new();
     for directory in directories(&node) {
         for name in host.guest_files.list_directory(&directory)? {

@@ -71,7 +71,8 @@ mod tests {
 
     #[test]
     fn only_the_receiver_can_decrypt_a_secret() {
-        let (own, other) = (MemoryStore::default(), MemoryStore::default());
+        let own = MemoryStore::default();
+        let other = MemoryStore::default();
         let key = SealingKey::open(&own).unwrap();
         let sealed = seal(&key.public(), b"authkey").unwrap();
         assert_eq!(SealingKey::open(&own).unwrap().open_sealed(&sealed).unwrap(), b"authkey");

@@ -96,7 +96,8 @@ pub fn collect(host: &Host, planned: &GuestImport) -> Result<ImportFiles, Import
     }
     let mut files = ImportFiles::from([(ImportFile::Storages, storage_cfg.into_bytes())]);
     for (id, owner) in owners {
-        let (vm, container) = (ImportFile::Vm(id), ImportFile::Container(id));
+        let vm = ImportFile::Vm(id);
+        let container = ImportFile::Container(id);
         let (file, config) = match (read(vm)?, read(container)?) {
             (Some(config), _) => (vm, config),
             (None, Some(config)) => (container, config),
@@ -113,7 +114,8 @@ pub fn collect(host: &Host, planned: &GuestImport) -> Result<ImportFiles, Import
 
 /// The directory is left from a rename of this host, or from a node of its former cluster.
 fn in_other_directory(host: &Host, guest: u32, node: String) -> ImportError {
-    let (name, whereabouts) = (host.machine.hostname(), guest_rule::own_whereabouts(host));
+    let name = host.machine.hostname();
+    let whereabouts = guest_rule::own_whereabouts(host);
     let removal =
         permit(&Timeline::on_node(guest, &node), Operation::Separate(&name), &whereabouts);
     ImportError::OtherDirectory { guest, node, may_run: removal.is_err() }
@@ -161,7 +163,8 @@ pub fn check_ids_free(
     planned: &GuestImport,
     whereabouts: &Whereabouts,
 ) -> Result<(), ImportError> {
-    let (owners, nothing) = (host.node_files.guests()?, GuestContents::default());
+    let owners = host.node_files.guests()?;
+    let nothing = GuestContents::default();
     let mut conflicts = Vec::new();
     for &id in &planned.guests {
         let firewall = host.guest_files.read_guest_file(ImportFile::Firewall(id))?;
@@ -257,7 +260,8 @@ fn import_used_ids(host: &Host) -> Result<(), ImportError> {
 
 fn import_guests(host: &Host) -> Result<Vec<ImportRefusal>, ImportError> {
     let owners = host.node_files.guests()?;
-    let (mut written, mut conflicts) = (Vec::new(), Vec::new());
+    let mut written = Vec::new();
+    let mut conflicts = Vec::new();
     for guest in staged_guests(host)? {
         let path = configuration_path(host, guest.id, guest.file);
         let (_lock, whereabouts) = guest_rule::lock(host, guest.id, &path);
@@ -345,7 +349,8 @@ impl StagedGuest {
         let firewall = host.guest_files.read_guest_file(ImportFile::Firewall(self.id))?;
         // `owners` may be older than the file that was just read.
         let owner = if config.is_some() { Some(&name) } else { owners.get(&self.id) };
-        let (owner, found) = (owner.map(String::as_str), GuestContents { config, firewall });
+        let owner = owner.map(String::as_str);
+        let found = GuestContents { config, firewall };
         let arrival = Arrival { id: self.id, staged: &self.contents, found: &found, owner };
         Ok(arrival.placement(Operation::Import(&name), whereabouts))
     }

@@ -135,7 +135,8 @@ pub(crate) fn open<'a>(
     let deadline = BootTime { boot_id: boot_id.clone(), millis: millis + within_ms };
     let request = Request { attempt, action: None, deadline, verdict: None };
     store(host, REQUEST, &request)?;
-    let (state, undo) = (State::Open, Vec::new());
+    let state = State::Open;
+    let undo = Vec::new();
     store(host, RECORD, &Record { attempt, state, boot_id, files, undo, restarts_network })?;
     Ok(Some(request))
 }
@@ -145,7 +146,8 @@ pub fn step(host: &Host) -> Result<bool, HostError> {
     let _lock = lock(host)?;
     // A damaged request must not prevent the rollback.
     let request: Option<Request> = load(host, REQUEST).unwrap_or_default();
-    let (record, now): (Option<Record>, _) = (load(host, RECORD)?, host.clock.now());
+    let record: Option<Record> = load(host, RECORD)?;
+    let now = host.clock.now();
     let is_in_time =
         |it: &Request| it.deadline.boot_id == now.boot_id && now.millis < it.deadline.millis;
     let known = record.as_ref().map(|record| record.attempt);
@@ -199,7 +201,8 @@ fn changes(
     }
     let paths =
         if matches!(edit, HostEdit::Rename { .. }) { rename::PATHS } else { address::PATHS };
-    let (name, files) = (host.machine.hostname(), host.settings.read_files(paths)?);
+    let name = host.machine.hostname();
+    let files = host.settings.read_files(paths)?;
     let addresses: Vec<_> =
         host.machine.addresses().iter().filter_map(|it| it.cidr.parse().ok()).collect();
     let machine = Machine { name: &name, files: &files, addresses: &addresses };
@@ -247,7 +250,8 @@ fn corosync_conf(host: &Host) -> Result<Option<Vec<u8>>, HostError> {
 /// The interface of each of this host's links.
 fn link_interfaces(host: &Host) -> Result<BTreeMap<LinkNumber, String>, HostError> {
     let config = corosync_conf(host)?.and_then(|bytes| Config::parse(&bytes).ok());
-    let (own, mut links) = (host.machine.addresses(), BTreeMap::new());
+    let own = host.machine.addresses();
+    let mut links = BTreeMap::new();
     for (link, text) in config.into_iter().flat_map(|it| it.nodes).flat_map(|node| node.addresses) {
         let listed = match text.parse() {
             Ok(address) => [address].into(),

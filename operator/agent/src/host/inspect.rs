@@ -177,7 +177,8 @@ fn unstarted_guests(host: &Host, state: &HostState) -> Vec<u32> {
     let has_guests =
         |it: &&Inventory| !it.guests.is_empty() && host.inspector.has_guest_start_failed();
     let Some(inventory) = state.inventory.as_ref().filter(has_guests) else { return Vec::new() };
-    let (guests, name) = (inventory.guests.clone(), state.hostname.clone());
+    let guests = inventory.guests.clone();
+    let name = state.hostname.clone();
     let read = move |host: &Host| {
         let starts_at_boot = |id: &u32| {
             let read = |kind| host.guest_files.read_path(&format!("nodes/{name}/{kind}/{id}.conf"));
@@ -199,7 +200,8 @@ fn inspect_guests(host: &Host, state: &HostState, running: &BTreeSet<u32>, found
         Err(_hangs) => {}
     }
     if !running.is_empty() {
-        let (ids, name) = (running.clone(), state.hostname.clone());
+        let ids = running.clone();
+        let name = state.hostname.clone();
         match host.ask(Source::Pmxcfs, move |host| stray_guests(host, &name, ids)) {
             Ok(Ok(strays)) => found.stray_guests = strays,
             Ok(Err(_)) => _ = found.unreadable.insert(Unreadable::GuestList),
@@ -335,7 +337,8 @@ pub fn stray_arrivals(host: &Host, state: &HostState) -> BTreeMap<LinkNumber, St
     let Some((config, me)) = config(state).filter(|it| it.links().len() > 1).zip(me) else {
         return BTreeMap::new();
     };
-    let (all, limits) = (asks(config, None, me), BTreeMap::new());
+    let all = asks(config, None, me);
+    let limits = BTreeMap::new();
     let of_link = |link: LinkNumber| {
         let requests = all.iter().filter(|request| request.link == link).take(PEERS);
         let paths: Vec<_> =

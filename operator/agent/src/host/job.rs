@@ -25,7 +25,8 @@ impl<T> Default for Job<T> {
 impl<T: Send + 'static> Job<T> {
     /// Starts the work. The result of an earlier job that still runs is dropped.
     pub fn start(&mut self, host: &Host, work: impl Future<Output = T> + Send + 'static) {
-        let (ended, (sender, result)) = (self.ended.clone(), channel());
+        let ended = self.ended.clone();
+        let (sender, result) = channel();
         self.result = Some(result);
         let job = async move {
             if sender.send(work.await).is_ok() {

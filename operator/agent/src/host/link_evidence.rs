@@ -84,7 +84,8 @@ pub fn test_and_watch(
             layers.entry(path.link).or_insert_with(|| Layer::all_of(host, &address.interface));
         }
     }
-    let (tests, mut evidence) = (test_paths(host, paths, addresses), LinkEvidence::default());
+    let tests = test_paths(host, paths, addresses);
+    let mut evidence = LinkEvidence::default();
     for (link, layers) in layers {
         let silent = tests.iter().filter(|(at, test)| at.0 == link && **test == PathTest::Silent);
         let silent: Vec<_> = silent.map(|(at, _)| *at).collect();

@@ -112,7 +112,9 @@ pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<PathRequest> 
         for node in new.nodes.iter().filter(|node| node.id != me) {
             let Some(address) = node.addresses.get(link) else { continue };
             if !known(node.id, own, address) {
-                let (own, name, address) = (own.clone(), node.name.to_string(), address.clone());
+                let own = own.clone();
+                let name = node.name.to_string();
+                let address = address.clone();
                 asks.push(PathRequest { link: *link, own, node: node.id, name, address });
             }
         }
@@ -133,7 +135,8 @@ pub fn own_new<'a>(
         let is_known = had.is_some_and(|had| had.addresses.values().any(|own| *own == ask.own));
         let found = resolved(&ask.own).zip(ask.nic(nics));
         if let Some((address, nic)) = found.filter(|(own, _)| !is_known && seen.insert(*own)) {
-            let (nic, limits) = (&nic.interface, Limits::default());
+            let nic = &nic.interface;
+            let limits = Limits::default();
             new.push((ask, NetworkPath { nic, from: address, address, limits }));
         }
     }

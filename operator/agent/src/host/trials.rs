@@ -53,14 +53,15 @@ pub(crate) fn run_all(
 /// Tries this node and every other member once. `None` if this host is in no state for that.
 pub(crate) fn try_members(host: &Host, facts: &HostFacts<'_>) -> Option<Report> {
     let state = facts.state;
-    let (config, corosync) = (state.disk_conf.as_ref()?.config()?, state.corosync.as_ref()?);
+    let config = state.disk_conf.as_ref()?.config()?;
+    let corosync = state.corosync.as_ref()?;
     if !host.trials.can_try() || !facts.has_current_files() || config.nodes.len() < 2 {
         return None;
     }
     let trial =
         |node: &str, function, address: IpAddr| Trial { node: node.to_owned(), function, address };
-    let (own, functions) =
-        (facts.inspection.announced_address?, [Function::Proxy, Function::Login]);
+    let own = facts.inspection.announced_address?;
+    let functions = [Function::Proxy, Function::Login];
     let mut first = Vec::from(functions.map(|function| trial(&state.hostname, function, own)));
     for node in config.nodes.iter().filter(|node| corosync.members.contains(&node.id)) {
         let address = state.others.get(node.name.as_str());

@@ -35,7 +35,8 @@ impl UsedIds {
 
 fn range(line: &str) -> Option<(u32, u32)> {
     let (first, last) = line.split_once('-').unwrap_or((line, line));
-    let (first, last) = (first.parse().ok()?, last.parse().ok()?);
+    let first = first.parse().ok()?;
+    let last = last.parse().ok()?;
     (first <= last).then_some((first, last))
 }
 

@@ -65,7 +65,8 @@ pub fn refusals(
     let Some(InterfaceAddress { interface, .. }) = own(host, from.addr()) else {
         return Ok(Vec::new());
     };
-    let (name, files) = (host.machine.hostname(), host.settings.read_files(PATHS)?);
+    let name = host.machine.hostname();
+    let files = host.settings.read_files(PATHS)?;
     let addresses: Vec<IpNet> =
         host.machine.addresses().iter().filter_map(|it| it.cidr.parse().ok()).collect();
     let machine = Machine { name: &name, files: &files, addresses: &addresses };

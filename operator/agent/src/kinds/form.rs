@@ -215,7 +215,8 @@ fn refuse_foreign(stage: &Stage, bytes: Option<&Vec<u8>>) -> Result<(), StageErr
 
 /// Removes the stage's corosync.conf from the database, and leaves pmxcfs stopped.
 async fn remove_from_database(host: &Host, pending: &Pending) -> Result<(), StageError> {
-    let (stage, files) = (&pending.stage, &host.pmxcfs);
+    let stage = &pending.stage;
+    let files = &host.pmxcfs;
     // Without quorum, pmxcfs is writable only in local mode.
     host.services.stop(Unit::PveCluster).await?;
     end_local_pmxcfs(host).await?;
@@ -253,7 +254,8 @@ async fn restore_replaced_database(host: &Host, pending: &Pending) -> Result<(),
 fn is_own(stage: &Stage, bytes: &[u8]) -> bool {
     let planned = stage.config.text.as_bytes();
     let is_edited = || {
-        let (found, planned) = (Document::parse(bytes), Document::parse(planned));
+        let found = Document::parse(bytes);
+        let planned = Document::parse(planned);
         let name = |file: &Document| {
             file.value(&SectionPath::top("totem"), "cluster_name").map(|name| name.bytes.to_vec())
         };

@@ -64,7 +64,8 @@ pub async fn import(
 ) -> Result<(), ActionError> {
     task.check_parent(&observe(host))?;
     check_witness(host, task, subject.witness).await?;
-    let (bundle, attempt) = (task.secret()?, task.pending.attempt);
+    let bundle = task.secret()?;
+    let attempt = task.pending.attempt;
     let imported = host.certificates.import(subject.certificate, &bundle, attempt).await;
     imported.map_err(not_started)
 }

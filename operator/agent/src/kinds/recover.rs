@@ -32,7 +32,8 @@ pub async fn lower(
     dead: &BTreeSet<NodeId>,
 ) -> Result<(), ActionError> {
     let recovery = Recovery::new(&task.pending.stage, dead).map_err(not_started)?;
-    let (parent, observed) = (task.pending.expects.as_ref(), observe(host));
+    let parent = task.pending.expects.as_ref();
+    let observed = observe(host);
     parent_is_on_disk(parent, &observed).map_err(not_started)?;
     recovery.may_lower(votes, &observed).map_err(not_started)?;
     if observed.device_enabled {

@@ -15,7 +15,8 @@ use crate::ports::{Content, Host};
 const READINGS: usize = 5;
 
 pub(crate) fn rehearse(host: &Host, intent: Intent) -> Rehearsal {
-    let (name, mut found) = (host.machine.hostname(), Rehearsal::default());
+    let name = host.machine.hostname();
+    let mut found = Rehearsal::default();
     let mut refusals = Vec::new();
     let own_moves = || intent.moves.iter().filter(|it| it.node.as_str() == name);
     for own in own_moves() {
@@ -59,7 +60,8 @@ fn in_cluster_files(
         let mut found = BTreeSet::new();
         for name in snapshot.listing().rows.keys() {
             let Ok(Content::File(bytes)) = snapshot.content(name) else { continue };
-            let (path, text) = (format!("/etc/pve/{name}"), String::from_utf8_lossy(&bytes));
+            let path = format!("/etc/pve/{name}");
+            let text = String::from_utf8_lossy(&bytes);
             found.extend(uses::in_file(intent, &path, &text));
             if path == CLUSTER_FIREWALL {
                 *firewall = text.into_owned();

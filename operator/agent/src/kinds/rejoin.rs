@@ -20,7 +20,8 @@ use crate::stage::task::{Task, wait};
 /// Without quorum, the host gets its own authkey back. It keeps the cluster's corosync.conf, with
 /// which it joins by itself once the other cause is gone.
 pub async fn rejoin(host: &Host, task: &Task<'_>, has_key: bool) -> Result<(), ActionError> {
-    let (config, observed) = (&task.pending.stage.config, observe(host));
+    let config = &task.pending.stage.config;
+    let observed = observe(host);
     // A corosync that was just restarted for this stage may have joined while the agent was down.
     if has_rejoined(config, &observed).is_ok() {
         return Ok(());

@@ -195,7 +195,8 @@ pub(super) async fn edit_references(
     lock_ms: u64,
     edit: impl FnOnce(&str) -> Result<String, StageError> + Send,
 ) -> Result<(), StageError> {
-    let (files, file) = (&host.node_files, kind.file());
+    let files = &host.node_files;
+    let file = kind.file();
     let lock = files.lock_references(kind, lock_ms).await;
     let lock = lock.map_err(FileOperation::Lock.of(file))?;
     let read = files.read_references(kind).map_err(FileOperation::Read.of(file))?;
@@ -216,7 +217,8 @@ pub(super) async fn edit_references(
 /// Archives the directory and SSH keys of a removed node. Takes the lock on corosync.conf, so that
 /// no node with the same name can join in the meantime.
 pub async fn sweep(host: &Host, task: &Task<'_>, removed: &Tombstone) -> Result<(), ActionError> {
-    let (files, name) = (&host.pmxcfs, removed.name.as_str());
+    let files = &host.pmxcfs;
+    let name = removed.name.as_str();
     task.check_parent(&observe(host))?;
     if removed.departure() == Departure::Separated {
         // The nodes may take seconds to answer, so this comes before the lock.

@@ -43,13 +43,15 @@ const ROLLBACK_MS: u64 = 60_000;
 
 /// Checks that this host can load the stage's file, and measures the paths of the new links.
 pub async fn check_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
-    let (stage, observed) = (&task.pending.stage, observe_settled(host).await);
+    let stage = &task.pending.stage;
+    let observed = observe_settled(host).await;
     let me = may_load(stage, &observed.state)?;
     why_stopped(host, &observed)?;
     host.corosync.check(&stage.config.text)?;
     check_disk_writable(host, stage)?;
     let config = Config::parse(&stage.config.text)?;
-    let (links, nodes) = (new_links(stage), nodes(stage));
+    let links = new_links(stage);
+    let nodes = nodes(stage);
     let mut requests = asks(&config, None, me);
     requests.retain(|request| links.contains(&request.link) && nodes.contains(&request.node));
     let had = observed.state.disk_conf.as_ref().and_then(|file| file.config()?.node(me));
@@ -59,7 +61,8 @@ pub async fn check_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), Stage
 /// Loads the stage's file, and writes it to /etc/pve once the link connects all hosts. Otherwise
 /// rolls back, unless the cluster is better off with the link.
 pub async fn add_rescue_link(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
-    let (stage, observed) = (&task.pending.stage, observe_settled(host).await);
+    let stage = &task.pending.stage;
+    let observed = observe_settled(host).await;
     let on_disk = observed.state.disk_conf.as_deref();
     if on_disk != Some(stage.config.text.as_bytes()) && !is_rolled_back(stage, on_disk) {
         write_local_file(host, stage, &observed).map_err(not_started)?;
@@ -107,7 +110,8 @@ async fn observe_settled(host: &Host) -> Observation {
 async fn apply(host: &Host, stage: &Stage) -> Result<(), StageError> {
     let deadline_ms = host.clock.now().millis + u64::from(stage.confirm_timeout_secs) * 1000;
     let mut watch = StallWatch::new(&Config::parse(&stage.config.text)?);
-    let (mut load_at_ms, mut commit) = (0, Commit::default());
+    let mut load_at_ms = 0;
+    let mut commit = Commit::default();
     loop {
         let observed = observe_known(host);
         let has_met = |idle: Option<Idle>| has_met_rollback(stage, &observed.state, idle.as_ref());
@@ -153,7 +157,8 @@ impl Commit {
         if self.running.is_none() && observed.silent.is_empty() {
             let (sender, result) = oneshot::channel();
             self.running = Some(result);
-            let (own, stage) = (host.clone(), stage.clone());
+            let own = host.clone();
+            let stage = stage.clone();
             let job = async move {
                 // The receiver is gone if the stage has ended.
                 let _ = sender.send(write_cluster_file(&own, &stage, &stage.config, LOCK_MS).await);
@@ -275,7 +280,8 @@ async fn give_up(host: &Host, stage: &Stage, cause: StageError) -> ActionError {
         propose(host, stage, if keeps_link { &stage.config } else { back }).await;
     }
     let observed = observe(host);
-    let (on_disk, in_cluster) = (observed.disk_conf.as_deref(), observed.pmxcfs_conf.as_deref());
+    let on_disk = observed.disk_conf.as_deref();
+    let in_cluster = observed.pmxcfs_conf.as_deref();
     if is_new(on_disk) && (keeps_link || is_new(in_cluster)) {
         return ActionError::Failed(StageError::RescueLinkStays(Box::new(cause)));
     }
@@ -295,7 +301,8 @@ async fn propose(host: &Host, stage: &Stage, chosen: &ConfText) {
 async fn roll_back(host: &Host, back: &ConfText) -> Result<(), StageError> {
     exit_reason(host)?;
     conf_file::install_if_different(host, back.text.as_bytes())?;
-    let (deadline_ms, mut load_at_ms) = (host.clock.now().millis + ROLLBACK_MS, 0);
+    let deadline_ms = host.clock.now().millis + ROLLBACK_MS;
+    let mut load_at_ms = 0;
     loop {
         let observed = observe_known(host);
         if observed.state.running_version() == Some(back.version) {

@@ -17,7 +17,8 @@ use crate::stage::task::{Task, wait};
 /// Restarts corosync and waits until this host is a member again. Skips the restart if it has
 /// already happened in this stage, before a crash of the agent.
 pub async fn restart(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
-    let (config, before) = (&task.pending.stage.config, task.pending.daemon);
+    let config = &task.pending.stage.config;
+    let before = task.pending.daemon;
     if !is_restarted(before, &observe(host)) {
         host.services.stop(Unit::Corosync).await?;
         host.services.start(Unit::Corosync).await?;

@@ -63,7 +63,8 @@ fn check(
     task: &Task<'_>,
     rejected: Option<Digest>,
 ) -> Result<Option<Vec<u8>>, ActionError> {
-    let (pending, observed) = (task.pending, observe(host));
+    let pending = task.pending;
+    let observed = observe(host);
     if !observed.writable {
         return Err(not_started(CheckFailure::ReadOnly));
     }

@@ -36,7 +36,8 @@ pub fn check(host: &Host, stage: &Stage) -> Result<(), StageError> {
     let config = Config::parse(&stage.config.text)?;
     let me = config.nodes.iter().find(|node| node.name.as_str() == observed.hostname);
     let me = me.ok_or(CheckFailure::NotInStage)?;
-    let (mut requests, nodes) = (asks(&config, None, me.id), nodes(stage));
+    let mut requests = asks(&config, None, me.id);
+    let nodes = nodes(stage);
     requests.retain(|request| nodes.contains(&request.node));
     // One link that reaches every node is enough.
     let mut result = Ok(());
@@ -54,8 +55,8 @@ pub fn check(host: &Host, stage: &Stage) -> Result<(), StageError> {
 /// with the new one. If only the others are missing it keeps that, and meets them when they come.
 pub async fn reunite(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let stage = &task.pending.stage;
-    let (new, old) =
-        (stage.config.text.as_bytes(), host.disk.read(DiskFile::Conf).map_err(not_started)?);
+    let new = stage.config.text.as_bytes();
+    let old = host.disk.read(DiskFile::Conf).map_err(not_started)?;
     if old.as_deref() != Some(new) {
         if !may_replace(stage, old.as_deref()) {
             return Err(not_started(CheckFailure::UnknownLocalFile));
@@ -104,7 +105,8 @@ async fn restart(host: &Host) -> Result<(), StageError> {
 
 /// Succeeds once all nodes are together, and /etc/pve has the file if it is mounted here.
 async fn commit(host: &Host, stage: &Stage) -> Result<(), StageError> {
-    let (config, observed) = (&stage.config, observe(host));
+    let config = &stage.config;
+    let observed = observe(host);
     is_reunited(stage, &observed)?;
     let has_it = |bytes: Option<&[u8]>| check_contents(ManagedFile::ClusterConf, bytes, config);
     if !observed.mounted || observed.writable && has_it(observed.pmxcfs_conf.as_deref()).is_ok() {

@@ -139,7 +139,8 @@ impl Host {
         source: Source,
         calls: impl FnOnce(&Self) -> T + Send + 'static,
     ) -> Result<T, NoAnswer> {
-        let (host, (sender, answer)) = (self.clone(), mpsc::sync_channel(1));
+        let host = self.clone();
+        let (sender, answer) = mpsc::sync_channel(1);
         // The receiver is gone after the deadline.
         self.sources.run(source, Box::new(move || _ = sender.send(calls(&host))))?;
         answer.try_recv().map_err(|_| NoAnswer(source))

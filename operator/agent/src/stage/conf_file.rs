@@ -112,7 +112,8 @@ pub async fn replace_under_lock(
     may_replace: impl FnOnce(Option<&[u8]>) -> Result<bool, StageError>,
 ) -> Result<Option<Vec<u8>>, StageError> {
     let read = || host.pmxcfs.read_conf().map_err(FileOperation::Read.of("/etc/pve/corosync.conf"));
-    let (before, text) = (read()?, Some(text.as_bytes()));
+    let before = read()?;
+    let text = Some(text.as_bytes());
     if before.as_deref() == text || !may_replace(before.as_deref())? {
         return Ok(before);
     }

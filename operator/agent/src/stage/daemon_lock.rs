@@ -85,8 +85,10 @@ mod tests {
 
     #[test]
     fn later_job_stops_corosync_and_waits_for_the_earlier_job() {
-        let (fake, queue) = (FakeHost::member("totem {}"), DaemonLock::default());
-        let (first, second) = (queue.next(), queue.next());
+        let fake = FakeHost::member("totem {}");
+        let queue = DaemonLock::default();
+        let first = queue.next();
+        let second = queue.next();
         let mutex = block_on(first.take(&fake.host()));
         assert!(fake.world().corosync_runs, "an uncontended lock must not stop corosync");
         let host = fake.host();

@@ -56,7 +56,8 @@ pub(crate) async fn write_in_time<F: Future<Output = Result<(), StageError>> + S
     task: &Task<'_>,
     writes: impl FnOnce(Host) -> F,
 ) -> Result<(), StageError> {
-    let (mut job, deadline_ms) = (Job::default(), task.renewed_deadline_ms(host));
+    let mut job = Job::default();
+    let deadline_ms = task.renewed_deadline_ms(host);
     job.start(host, writes(host.clone()));
     while host.clock.now().millis < deadline_ms {
         if let Some(result) = job.collect() {

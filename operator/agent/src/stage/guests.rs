@@ -34,7 +34,8 @@ pub(crate) async fn check_leaving(
 
 /// Checks that this host runs none of the guests that stay in the cluster which it leaves.
 pub(crate) fn check_staying(host: &Host) -> Result<(), StageError> {
-    let (name, whereabouts) = (host.machine.hostname(), own_whereabouts(host));
+    let name = host.machine.hostname();
+    let whereabouts = own_whereabouts(host);
     for (id, owner) in host.node_files.guests().map_err(InventoryError::Unreadable)? {
         // An open file in /etc/pve disturbs its replacement, so the other guests' files are not read.
         if owner != name && whereabouts.may_run(id, &name) {

@@ -154,7 +154,8 @@ pub fn check_paths(
     let PathSurvey { ways: measured, claimed } =
         host.network.survey(&all, &own.iter().map(|(_, path)| *path).collect::<Vec<_>>());
     for ((PathRequest { link, own, .. }, _), other) in own.iter().zip(claimed) {
-        let (link, own) = (*link, own.clone());
+        let link = *link;
+        let own = own.clone();
         match other {
             Ok(None) => {}
             Ok(Some(mac)) => {
@@ -307,7 +308,8 @@ mod tests {
             let fake = n1();
             let measured = Measured { sent: 200, round_trips_us: vec![100; answered], large: None };
             fake.world().measured.insert("10.0.0.3".parse().unwrap(), Reach::Ping(measured));
-            let (old, stage) = (text(1, &[(0, "10.0.0")]), stage(&[(0, "10.0.0"), (1, "10.1.0")]));
+            let old = text(1, &[(0, "10.0.0")]);
+            let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
             check_new_paths(&fake.host(), &stage, Some(&old), me()).map_err(|why| why.to_string())
         };
         assert_eq!(check(194), Ok(()));
@@ -320,7 +322,8 @@ mod tests {
         let check = |reach| {
             let fake = n1();
             fake.world().measured.insert("10.1.0.3".parse().unwrap(), reach);
-            let (old, stage) = (text(1, &[(0, "10.0.0")]), stage(&[(0, "10.0.0"), (1, "10.1.0")]));
+            let old = text(1, &[(0, "10.0.0")]);
+            let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
             check_new_paths(&fake.host(), &stage, Some(&old), me()).map_err(|why| why.to_string())
         };
         let tcp = |answered| {
@@ -338,7 +341,8 @@ mod tests {
         let disk_conf = Some(text(5, &[(1, "10.1.0")]).into_bytes().into());
         let observed = HostState { disk_conf, ..HostState::default() };
         let message = |link: u32| {
-            let (link, node) = (link.try_into().unwrap(), NodeId::try_from(2).unwrap());
+            let link = link.try_into().unwrap();
+            let node = NodeId::try_from(2).unwrap();
             with_firewall_hint(&CheckFailure::LinkDown { link, node }, me(), &observed)
         };
         let expected = "link 1 to node 2 is not connected; if n2 is reachable at 10.1.0.2, UDP \
@@ -447,7 +451,8 @@ mod tests {
     fn active_path_is_not_measured_again_under_another_link_number() {
         let fake = n1();
         fake.world().silent.insert("10.1.0.3".parse().unwrap());
-        let (old, stage) = (text(1, &[(1, "10.1.0")]), stage(&[(0, "10.1.0"), (1, "10.1.0")]));
+        let old = text(1, &[(1, "10.1.0")]);
+        let stage = stage(&[(0, "10.1.0"), (1, "10.1.0")]);
         check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap();
     }
 }

@@ -25,8 +25,8 @@ pub(crate) fn working_peers(host: &Host) -> Vec<Peer> {
     if !host.trials.can_try() {
         return Vec::new();
     }
-    let (own, mut peers) =
-        (host.machine.hostname(), Vec::from_iter(host.node_files.node_addresses()));
+    let own = host.machine.hostname();
+    let mut peers = Vec::from_iter(host.node_files.node_addresses());
     peers.retain(|(name, _)| *name != own);
     peers.sort_by_key(|(name, _)| *name < own);
     peers.truncate(MOST_PEERS);

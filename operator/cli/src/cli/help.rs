@@ -214,7 +214,8 @@ pub fn for_reader(text: &str) -> String {
 
 /// Lists the top-level commands by task. clap has only one heading for them.
 pub fn grouped(command: Command) -> Command {
-    let (header, literal) = (command.get_styles().get_header(), command.get_styles().get_literal());
+    let header = command.get_styles().get_header();
+    let literal = command.get_styles().get_literal();
     let mut text = String::from("{about-with-newline}\n{usage-heading} {usage}\n");
     for (title, names) in GROUPS {
         let _ = write!(text, "\n{header}{title}:{header:#}\n");

@@ -78,7 +78,8 @@ pub(super) async fn approve(
 
 /// Approves a change, and prints the result.
 async fn report(client: &Client, namespace: &str, change: &PveChange) -> anyhow::Result<Verdict> {
-    let (name, summary) = (change.name_any(), affected::description(change));
+    let name = change.name_any();
+    let summary = affected::description(change);
     match approve_change(client, namespace, change, &user::name()).await? {
         Approval::Granted => say(format!("{name} approved: {summary}"))?,
         Approval::AlreadyGranted => say(format!("{name} is already approved: {summary}"))?,

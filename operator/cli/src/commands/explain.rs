@@ -171,7 +171,8 @@ fn explain(cluster: &PveCluster) -> Explanation {
         if matters.iter().any(|matter| matter.reason == found.reason) {
             continue;
         }
-        let (reason, sentence) = (found.reason.clone(), found.message.clone());
+        let reason = found.reason.clone();
+        let sentence = found.message.clone();
         let is_symptom = is_symptom(cluster, condition, &reason);
         matters.push(Matter {
             condition,

@@ -57,7 +57,8 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         changes.reverse();
         (Some(name), changes)
     };
-    let (changes, now) = (live::readable(changes), Timestamp::now());
+    let changes = live::readable(changes);
+    let now = Timestamp::now();
     print_listing(args.output, &changes, |wide| text(cluster.as_deref(), &changes, wide, now))?;
     Ok(Verdict::Fine)
 }
@@ -103,7 +104,8 @@ fn approver(change: &PveChange) -> String {
 
 /// One change with its stages, and the old and new lines of corosync.conf.
 pub(super) fn details(change: &PveChange) -> Text {
-    let (mut text, plan) = (Text::default(), &change.spec.plan);
+    let mut text = Text::default();
+    let plan = &change.spec.plan;
     let [_, name, outcome, risk, _, age, _, _, approver, summary] = row(change, Timestamp::now());
     text.verdict(name, verdict(Some(change)).0, summary);
     let mut facts =

@@ -136,7 +136,8 @@ impl Import {
         let changes = live::list(&api, &ListParams::default()).await?;
         let changes: Vec<_> = changes.iter().collect();
         let uid = existing.as_ref().and_then(PveCluster::uid).unwrap_or_default();
-        let (mut all, mut health) = (BTreeMap::new(), BTreeMap::new());
+        let mut all = BTreeMap::new();
+        let mut health = BTreeMap::new();
         for host in &found {
             match host.name_any().parse::<HostName>() {
                 // Convert one host at a time, because the change numbers and `config_version`s of

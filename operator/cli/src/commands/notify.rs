@@ -58,7 +58,8 @@ pub async fn run(
             "{who} a connected agent that can send notifications; see `kubectl pvecm hosts {name} -o wide -n {namespace}`"
         );
     };
-    let (host_name, timeout) = (host.name_any(), args.timeout.unsigned_abs());
+    let host_name = host.name_any();
+    let timeout = args.timeout.unsigned_abs();
     let Some(NotificationTest { accepted, message, .. }) =
         ask(&client, &namespace, host, timeout).await?
     else {
@@ -98,7 +99,8 @@ async fn ask(
 ) -> anyhow::Result<Option<NotificationTest>> {
     let result = |host: PveHost| host.status?.health?.notification_test;
     let last = result(host.clone()).map(|test| test.request).max(host.spec.test_notification);
-    let (name, request) = (host.name_any(), last.unwrap_or(0) + 1);
+    let name = host.name_any();
+    let request = last.unwrap_or(0) + 1;
     let api = Api::<Decoded<PveHost>>::namespaced(client.clone(), namespace);
     let patch = Patch::Merge(json!({"spec": {"testNotification": request}}));
     let patched = api.patch(&name, &own_patch(), &patch).await;

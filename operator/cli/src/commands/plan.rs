@@ -64,7 +64,8 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
             })?
         }
         (None, Some(file)) => {
-            let (conf, datacenter) = (args.conf.as_ref(), args.datacenter.as_ref());
+            let conf = args.conf.as_ref();
+            let datacenter = args.datacenter.as_ref();
             let files = files::Files { spec: file, conf, datacenter };
             PlanOutput { is_offline: true, ..files::answer(files, args.hosts.as_ref())? }
         }

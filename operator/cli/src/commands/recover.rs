@@ -106,7 +106,8 @@ fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> anyhow::Result<
     let status = snapshot.cluster.status.as_ref();
     let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
     if conditions.any(|condition| condition.type_ == kind::QUORATE && condition.status == "True") {
-        let (cluster, node) = (&args.cluster, args.dead.first().map_or("NODE", String::as_str));
+        let cluster = &args.cluster;
+        let node = args.dead.first().map_or("NODE", String::as_str);
         refuse!(
             "{cluster} has quorum, so there is nothing to recover. To remove a dead node, run `kubectl \
              pvecm host dead {node} --because ...`. If it has quorum only because of `pvecm \
@@ -119,7 +120,8 @@ fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> anyhow::Result<
 /// A disconnected witness (QNetd host) may vote for the other partition, so the administrator must
 /// confirm that it is off.
 fn refuse_witness(args: &Args, witness: &PveHost) -> anyhow::Result<()> {
-    let (name, dead) = (witness.name_any(), args.dead.join(", "));
+    let name = witness.name_any();
+    let dead = args.dead.join(", ");
     match (args.dead.contains(&name), live::is_connected(witness)) {
         (true, true) => refuse!("{name} is not dead: its agent is connected; {POWER_OFF}"),
         (false, false) => refuse!(
@@ -192,7 +194,8 @@ fn split_brain_risk(args: &Args, snapshot: &ClusterSnapshot, quorum: &Quorum) ->
         of.map(|node| u64::try_from(node.votes.unwrap_or(1)).unwrap_or(0)).sum()
     };
     let of_device = quorum.device.as_ref().map_or(0, |device| device.votes_of(votes(false)));
-    let (theirs, all) = (votes(true), votes(false) + of_device);
+    let theirs = votes(true);
+    let all = votes(false) + of_device;
     let dead = nodes.iter().map(|node| &node.name).filter(|name| args.dead.contains(name));
     let dead = dead.map(String::as_str).collect::<Vec<_>>().join(", ");
     let then = "they form a second quorate cluster, and both clusters start the same guests.";

@@ -82,7 +82,8 @@ async fn operators(client: &Client, note_missing: &mut impl FnMut(&str, &kube::E
     let pods = pods.inspect_err(|error| note_missing("logs of the operator", error));
     let mut logs = Vec::new();
     for pod in pods.into_iter().flatten() {
-        let (namespace, name) = (pod.namespace().unwrap_or_default(), pod.name_any());
+        let namespace = pod.namespace().unwrap_or_default();
+        let name = pod.name_any();
         let api: Api<Pod> = Api::namespaced(client.clone(), &namespace);
         let asked = LogParams { tail_lines: Some(LINES), ..LogParams::default() };
         match api.logs(&name, &asked).await {

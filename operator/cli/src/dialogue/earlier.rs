@@ -134,7 +134,8 @@ mod tests {
 
             let mut spec = cluster.spec.clone();
             assert_eq!(spec.links[1].priority, Some(30));
-            let (hosts, changes) = ([].into(), Vec::new());
+            let hosts = [].into();
+            let changes = Vec::new();
             let snapshot = ClusterSnapshot { cluster, hosts, witness: None, changes };
             earlier.last().unwrap().restore(&mut spec, &snapshot).unwrap();
             assert_eq!(spec.links[1].priority, Some(10));

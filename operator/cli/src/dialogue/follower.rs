@@ -191,8 +191,8 @@ mod tests {
 
     /// The output for lines that are reported at these times. Those that begin with `still` are delays.
     async fn printed(is_brief: bool, reports: &[(u64, &str)]) -> String {
-        let (client, all) =
-            (fake::client(&fake::server(&[])), Rc::new(RefCell::new(String::new())));
+        let client = fake::client(&fake::server(&[]));
+        let all = Rc::new(RefCell::new(String::new()));
         let follow = async {
             let mut follower = Follower::new(&client, "pve", "prod", Duration::ZERO);
             for &(secs, line) in reports {

@@ -55,7 +55,8 @@ pub async fn ask(
         Api::namespaced(client.clone(), &snapshot.cluster.namespace().unwrap_or_default());
     let mut asked = Requests::new();
     for host in hosts {
-        let (name, request) = (host.name_any(), last_request(host) + 1);
+        let name = host.name_any();
+        let request = last_request(host) + 1;
         let patch = json!({"spec": {"measure": request}});
         let applied = api.patch(&name, &own_patch(), &Patch::Merge(&patch)).await;
         applied.with_context(|| format!("cannot set `spec.measure` of {name}"))?;
@@ -73,8 +74,8 @@ pub async fn wait(
     timeout: Duration,
     answered: fn(&PveHostStatus) -> Option<i64>,
 ) -> anyhow::Result<(ClusterSnapshot, Vec<String>)> {
-    let (namespace, name) =
-        (before.cluster.namespace().unwrap_or_default(), before.cluster.name_any());
+    let namespace = before.cluster.namespace().unwrap_or_default();
+    let name = before.cluster.name_any();
     let late = |snapshot: &ClusterSnapshot| -> Vec<String> {
         let is_late = |(name, request): &(&String, &i64)| {
             let host = snapshot.hosts.values().find(|host| host.name_any() == **name);

@@ -112,7 +112,8 @@ mod tests {
 
     #[test]
     fn only_another_tool_that_owns_part_of_the_spec_is_foreign() {
-        let (spec, status) = (json!({"f:spec": {"f:nodes": {}}}), json!({"f:status": {}}));
+        let spec = json!({"f:spec": {"f:nodes": {}}});
+        let status = json!({"f:status": {}});
         let own = cluster(&[("kubectl", "Apply", spec.clone()), ("operator", "Apply", status)]);
         assert_eq!((foreign_managers(&own), transferred(&own)), (Vec::new(), None));
         let flux = cluster(&[("kustomize-controller", "Apply", spec)]);

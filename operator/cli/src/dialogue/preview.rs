@@ -47,7 +47,9 @@ impl Preview {
     /// The plan for the spec that the server has.
     pub fn without_edit(&self) -> Option<PlanOutput> {
         let ClusterSnapshot { hosts, witness, changes, .. } = &self.edited;
-        let (hosts, witness, changes) = (hosts.clone(), witness.clone(), changes.clone());
+        let hosts = hosts.clone();
+        let witness = witness.clone();
+        let changes = changes.clone();
         let unedited = ClusterSnapshot { cluster: self.live.clone()?, hosts, witness, changes };
         let mut answer = plan::of_cluster(&unedited).ok()?;
         answer.stop_at_later_obstacle();

@@ -94,7 +94,8 @@ async fn ask_and_roll_out(
     let Some(applied) = write_spec(target, &shown, flags.style == Style::Undo).await? else {
         return Ok(None);
     };
-    let (name, namespace) = (target.name(), &target.namespace);
+    let name = target.name();
+    let namespace = &target.namespace;
     say_applied(target)?;
     let goes_on = terms::choose(
         "the spec is stored, and the operator goes on with it",
@@ -105,7 +106,8 @@ async fn ask_and_roll_out(
          `kubectl pvecm status {name} -n {namespace} --watch`, or take it back with `kubectl pvecm undo --in {name} -n {namespace}`"
     ));
     let follower = Follower::new(&target.client, namespace, name, flags.common.timeout);
-    let (detail, may_ask) = (flags.detail(), !flags.is_agreed());
+    let detail = flags.detail();
+    let may_ask = !flags.is_agreed();
     Box::pin(Rollout { target, follower, detail, may_ask, applied, consent }.follow())
         .await
         .map(Some)
@@ -130,7 +132,8 @@ pub async fn store(
 }
 
 fn say_applied(target: &Target<'_>) -> anyhow::Result<()> {
-    let (name, namespace) = (target.name(), &target.namespace);
+    let name = target.name();
+    let namespace = &target.namespace;
     let technical = format!("PveCluster {namespace}/{name} applied");
     output::say(terms::choose(technical, format!("{name}: settings stored")))
 }
@@ -142,7 +145,8 @@ pub async fn watch(
     timeout: Duration,
 ) -> anyhow::Result<Verdict> {
     let follower = Follower::new(&target.client, &target.namespace, target.name(), timeout);
-    let (detail, consent) = (Detail::Stages { has_diffs: false }, Consent::default());
+    let detail = Detail::Stages { has_diffs: false };
+    let consent = Consent::default();
     Box::pin(Rollout { target, follower, detail, may_ask: false, applied, consent }.follow()).await
 }
 
@@ -199,7 +203,8 @@ fn refuse_if_unfit(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> 
 
 fn question(preview: &Preview, target: &Target<'_>) -> String {
     let verb = if preview.live.is_some() { "Apply" } else { "Create" };
-    let (name, namespace) = (target.name(), &target.namespace);
+    let name = target.name();
+    let namespace = &target.namespace;
     let plain = if preview.live.is_some() { "Apply this to" } else { "Create the cluster" };
     let object =
         terms::choose(format!("{verb} PveCluster {namespace}/{name}"), format!("{plain} {name}"));

@@ -55,7 +55,8 @@ pub(super) enum State {
 
 impl State {
     pub fn of(snapshot: &ClusterSnapshot, applied: &PveCluster) -> Self {
-        let (cluster, generation) = (&snapshot.cluster, applied.metadata.generation);
+        let cluster = &snapshot.cluster;
+        let generation = applied.metadata.generation;
         if (cluster.uid(), cluster.metadata.generation) != (applied.uid(), generation) {
             let verdict = "no longer followed".to_owned();
             let cause = "the spec was edited again after this file was applied".to_owned();
@@ -139,7 +140,9 @@ pub fn waiting_plan(
 
 /// One line about the stage that a change is in.
 pub fn progress(change: &PveChange) -> String {
-    let (name, plan, number) = (change.name_any(), &change.spec.plan, live::released(change));
+    let name = change.name_any();
+    let plan = &change.spec.plan;
+    let number = live::released(change);
     let index = usize::try_from(number - 1).ok();
     match index.and_then(|index| affected::stage_summary(change, index)) {
         Some(stage) => format!("{name}: stage {number} of {}: {stage}", plan.stages.len()),
@@ -186,7 +189,9 @@ impl Rollout<'_> {
         let (State::Working(_), Some(change)) = (&state, snapshot.open()) else { return Ok(state) };
         let Some(answer) = waiting_plan(snapshot, change)? else { return Ok(state) };
         let Some(shown) = &answer.plan else { return Ok(state) };
-        let (name, command, risk) = (change.name_any(), plan::approve_command(change), shown.risk);
+        let name = change.name_any();
+        let command = plan::approve_command(change);
+        let risk = shown.risk;
         let unapproved = |cause| State::Stuck {
             verdict: "needs approval".to_owned(),
             cause,
@@ -218,7 +223,8 @@ impl Rollout<'_> {
     }
 
     fn end(&self, verdict: Verdict, state: &str, cause: Option<String>) -> anyhow::Result<Verdict> {
-        let (name, namespace) = (self.target.name(), &self.target.namespace);
+        let name = self.target.name();
+        let namespace = &self.target.namespace;
         let mut text = Text::default();
         text.verdict(name, if verdict == Verdict::Fine { Tone::Good } else { Tone::Bad }, state);
         if let Some(cause) = cause {

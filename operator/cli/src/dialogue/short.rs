@@ -36,7 +36,8 @@ pub(super) fn show(preview: &Preview) -> anyhow::Result<()> {
 }
 
 fn blocked(preview: &Preview) -> Detail {
-    let (answer, mut text) = (&preview.answer, Text::default());
+    let answer = &preview.answer;
+    let mut text = Text::default();
     let Advice { cause, corrected, overriding } = match answer.steps.as_slice() {
         [] => Advice { cause: answer.sentence.clone(), corrected: None, overriding: None },
         steps => advice(steps, &user::command()),
@@ -85,7 +86,8 @@ fn choose_network(preview: &Preview, text: &mut Text) -> String {
     if !named.is_empty() {
         text.long_line(format!("        All nodes have addresses in {}", named.join(", ")));
     }
-    let (typed, mut free) = (user::command(), shared.iter().filter(|it| link_in(it).is_none()));
+    let typed = user::command();
+    let mut free = shared.iter().filter(|it| link_in(it).is_none());
     let is_unknown =
         |word: &&str| word.parse().is_ok_and(|it: IpNet| !shared.contains(&it.trunc()));
     match (typed.split(' ').find(is_unknown), free.next(), free.next()) {

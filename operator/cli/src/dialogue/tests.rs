@@ -79,11 +79,14 @@ async fn plan_of(change: Value) -> crate::output::render::plan_output::PlanOutpu
 
 /// Follows a rollout in which `shown` was accepted and `actual` waits. Returns the approvals.
 async fn follow(shown: Value, actual: Value, reply: Option<&str>) -> usize {
-    let (server, file, args) = (waiting(actual), file(fake::cluster()), args(reply.is_none()));
+    let server = waiting(actual);
+    let file = file(fake::cluster());
+    let args = args(reply.is_none());
     let target = Target { client: fake::client(&server), namespace: "pve".into(), file: &file };
     let consent = Consent::to(&Box::pin(plan_of(shown)).await);
     let follower = Follower::new(&target.client, "pve", "prod", args.timeout);
-    let (detail, applied) = (Detail::Stages { has_diffs: false }, file.value.clone());
+    let detail = Detail::Stages { has_diffs: false };
+    let applied = file.value.clone();
     let rollout =
         Rollout { target: &target, follower, detail, may_ask: !args.yes, applied, consent };
     Box::pin(replying(reply.as_slice(), rollout.follow())).await.0.unwrap();
@@ -136,7 +139,8 @@ async fn a_change_is_approved_only_if_its_content_was_shown() {
 #[tokio::test]
 async fn a_retry_and_a_recovery_are_not_approved() {
     let answer = plan_of(fake::change(7, "Outage")).await;
-    let (mut consent, change) = (Consent::to(&answer), answer.plan.as_ref().unwrap());
+    let mut consent = Consent::to(&answer);
+    let change = answer.plan.as_ref().unwrap();
     assert!(consent.take(change));
     assert!(!consent.take(change));
     let recovery = || fake::change(7, "Recovery");

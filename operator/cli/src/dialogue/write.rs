@@ -43,7 +43,8 @@ async fn attempt(
     expected: &PveCluster,
     earlier: Option<&str>,
 ) -> anyhow::Result<PveCluster> {
-    let (api, name) = (target.api(), target.name());
+    let api = target.api();
+    let name = target.name();
     let mut version = live.as_ref().and_then(PveCluster::resource_version);
     if let Some(entries) = live.as_ref().and_then(ownership::transferred) {
         let patch = json!({"metadata": {"resourceVersion": version, "managedFields": entries}});

@@ -267,7 +267,9 @@ impl Manifests {
 
     fn load(input: &Input, purpose: Purpose) -> Result<Self> {
         let mut invalid = Invalid::default();
-        let (mut clusters, mut hosts, mut others) = (Vec::new(), Vec::new(), Vec::new());
+        let mut clusters = Vec::new();
+        let mut hosts = Vec::new();
+        let mut others = Vec::new();
         for document in documents(input)? {
             if let Some(violation) = document.wrong_type() {
                 invalid.add(&document, &[violation]);

@@ -96,7 +96,8 @@ impl Checker {
             }
             let declared = schema["properties"].get(name);
             let Some(field) = declared.or_else(|| schema.get("additionalProperties")) else {
-                let (path, message) = (child(name), unknown_field(schema, name));
+                let path = child(name);
+                let message = unknown_field(schema, name);
                 self.violations.push(Violation { path, message, is_unknown_field: true });
                 return false;
             };

@@ -54,7 +54,8 @@ impl Parsed {
             self.line = index + 1;
             check_line(line)?;
         }
-        let (mut rest, mut lines_before) = (text, 0);
+        let mut rest = text;
+        let mut lines_before = 0;
         while !rest.is_empty() {
             let (part, after) = rest.split_at(json_object_length(rest).unwrap_or(rest.len()));
             let mut options = Options::default();
@@ -210,7 +211,8 @@ impl<'a> Composer<'a> {
 
     fn mapping(&mut self, depth: usize) -> Result<Value> {
         self.parsed.grow(MAPPING_SIZE)?;
-        let (mut fields, mut written) = (Map::new(), HashSet::new());
+        let mut fields = Map::new();
+        let mut written = HashSet::new();
         loop {
             let event = self.event()?;
             if event == Event::MappingEnd {

@@ -110,7 +110,9 @@ pub fn render<T: Into<Text>>(
 
 /// Formats a duration as kubectl formats ages: in the largest unit that fits at least twice.
 pub fn age(secs: i64) -> String {
-    let (minutes, hours, days) = (secs / 60, secs / 3600, secs / 86400);
+    let minutes = secs / 60;
+    let hours = secs / 3600;
+    let days = secs / 86400;
     match secs {
         ..120 => format!("{}s", secs.max(0)),
         120..7200 => format!("{minutes}m"),

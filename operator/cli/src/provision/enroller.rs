@@ -157,7 +157,8 @@ impl Enroller<'_> {
             refuse!("nothing was changed: {error:#}");
         }
         let results = join_all(hosts.iter_mut().map(|host| Box::pin(self.run_one(host)))).await;
-        let (mut failures, mut without_spare) = (Failures::default(), Vec::new());
+        let mut failures = Failures::default();
+        let mut without_spare = Vec::new();
         for (host, result) in hosts.iter_mut().zip(results) {
             if failures.record(&host.name, result).is_some() && host.wants_spare {
                 without_spare.push(&mut host.session);
@@ -297,7 +298,8 @@ impl Enroller<'_> {
     }
 
     async fn enrol(&self, host: &mut Checked) -> Result<(), HostError> {
-        let (name, renew) = (&host.name, self.renew || host.replaces);
+        let name = &host.name;
+        let renew = self.renew || host.replaces;
         progress(name, "enrolling");
         let restart = self.inventory.before_restart(name.as_str()).await?;
         let Self { settings, witness, .. } = *self;

@@ -65,7 +65,8 @@ pub fn rules_for_move(addresses: &[IpAddr], network: IpNet) -> Vec<Rule> {
 }
 
 fn twins(text: &str, addresses: &[IpAddr], source: IpNet) -> Vec<Rule> {
-    let (present, mut twins) = (own_rules(text), Vec::new());
+    let present = own_rules(text);
+    let mut twins = Vec::new();
     for rule in present.iter().filter(|rule| addresses.iter().any(|ip| rule.source.contains(ip))) {
         let twin = Rule { source, port: rule.port };
         if !present.contains(&twin) && !twins.contains(&twin) {
@@ -161,7 +162,8 @@ mod tests {
                     |IN ACCEPT -source 10.0.0.0/24 -p tcp -dport 1 # pvecm-server\n\
                     IN ACCEPT -source 10.9.0.9/32 -p tcp -dport 2 # pvecm-server\n\
                     IN ACCEPT -source 10.0.0.0/24 -p tcp -dport 3\n";
-        let (nodes, source) = (["10.0.0.1".parse().unwrap()], "10.6.0.0/24".parse().unwrap());
+        let nodes = ["10.0.0.1".parse().unwrap()];
+        let source = "10.6.0.0/24".parse().unwrap();
         let twin = Rule { source, port: 6443 };
         assert_eq!(twins(text, &nodes, source), [twin]);
         assert_eq!(twins(&format!("{text}{twin} {COMMENT}"), &nodes, source), []);

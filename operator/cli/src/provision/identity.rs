@@ -56,7 +56,8 @@ pub fn identify<'a>(
         if enrolled.has_server_on_node() && enrolled.namespace == namespace {
             former_server = Some(enrolled.server.clone());
         } else if enrolled.server != server || enrolled.namespace != namespace {
-            let (server, namespace) = (enrolled.server.clone(), enrolled.namespace.clone());
+            let server = enrolled.server.clone();
+            let namespace = enrolled.namespace.clone();
             return Err(HostError::EnrolledElsewhere { server, namespace });
         }
     }

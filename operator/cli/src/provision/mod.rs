@@ -67,7 +67,8 @@ impl Inventory {
 
     /// Creates the namespace if it is missing, and waits until Kubernetes has published its CA there.
     pub async fn create_namespace(&self) -> anyhow::Result<()> {
-        let (all, name): (Api<Namespace>, _) = (Api::all(self.client.clone()), &self.namespace);
+        let all: Api<Namespace> = Api::all(self.client.clone());
+        let name = &self.namespace;
         // A user who may not read namespaces works in one that exists.
         if !matches!(all.get_opt(name).await, Ok(None)) {
             return Ok(());

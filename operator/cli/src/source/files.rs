@@ -108,7 +108,8 @@ pub fn members(text: &str, facts: &Facts) -> Option<Facts> {
 }
 
 fn unmanaged(listed: &Node, host: HostName) -> DesiredNode {
-    let (name, addresses) = (listed.name.clone(), BTreeMap::new());
+    let name = listed.name.clone();
+    let addresses = BTreeMap::new();
     DesiredNode { name, host, node_id: None, votes: None, addresses }
 }
 

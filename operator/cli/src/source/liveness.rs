@@ -142,7 +142,8 @@ mod tests {
 
     #[test]
     fn an_expired_or_released_lease_means_that_no_operator_is_running() {
-        let (held, expired) = (lease("pod-1", "11:59:50"), lease("pod-0", "11:48:00"));
+        let held = lease("pod-1", "11:59:50");
+        let expired = lease("pod-0", "11:48:00");
         assert_eq!(at_noon(&[expired.clone(), held], None), None);
         assert_eq!(
             at_noon(&[expired], None).unwrap(),

@@ -127,7 +127,8 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
 /// A new address or name restarts pve-cluster, which the guards refuse while HA is armed. They need a
 /// plan for that, so any other obstacle would hide this one.
 fn armed_ha(situation: Situation<'_>) -> Option<Obstacle> {
-    let (intent, desired) = (situation.intent()?, situation.desired);
+    let intent = situation.intent()?;
+    let desired = situation.desired;
     let is_in_use =
         |address| situation.setup.settings.values().any(|host| host.name_address == Some(address));
     let restarts =

@@ -196,7 +196,8 @@ impl Action {
             | Kind::Decline => vec![in_cluster],
         };
         let arguments: Vec<_> = arguments.into_iter().flatten().collect();
-        let (program, command) = (crate::output::program::current(), self.kind.command());
+        let program = crate::output::program::current();
+        let command = self.kind.command();
         let edit = value("offer")
             .map(|id| format!(" # repairs.restoreGuests: [{id}]"))
             .unwrap_or_default();

@@ -159,7 +159,8 @@ impl Page {
                 .extend_pairs(lose.iter().map(|node| ("lose", node)))
                 .extend_pairs(cut.iter().map(|link| ("cut", link))),
         };
-        let (name, query) = (self.view.name(), query.finish());
+        let name = self.view.name();
+        let query = query.finish();
         if query.is_empty() { name.to_owned() } else { format!("{name}?{query}") }
     }
 

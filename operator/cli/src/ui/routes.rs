@@ -116,7 +116,8 @@ async fn document(source: &Source, page: &Page, refusal: Option<&Refusal>) -> Re
     let (status, html) = match &body {
         Ok(body) => (StatusCode::OK, view::document(source, body, refusal, None)),
         Err(error) => {
-            let (empty, outage) = (view::Body::empty(page), describe(error));
+            let empty = view::Body::empty(page);
+            let outage = describe(error);
             (StatusCode::BAD_GATEWAY, view::document(source, &empty, refusal, Some(&outage)))
         }
     };

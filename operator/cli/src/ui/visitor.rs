@@ -64,7 +64,8 @@ impl Visitor {
         };
         let namespace = Some(cluster.namespace.clone());
         let connection = Connection { namespace, ..self.connection.clone() };
-        let (task, name) = (Task::of(action)?, cluster.name.clone());
+        let task = Task::of(action)?;
+        let name = cluster.name.clone();
         let id = self
             .runs
             .start(&self.account, job, async move || task.run(&connection, &name).await)?;

@@ -23,7 +23,8 @@ fn assert_usage(ended: &Ended, words: &str) {
 #[test]
 fn write_replaces_the_file_and_keeps_its_mode() {
     let sandbox = Sandbox::new();
-    let (path, before) = (sandbox.path("corosync.conf"), sandbox.names());
+    let path = sandbox.path("corosync.conf");
+    let before = sandbox.names();
     fs::set_permissions(&path, Permissions::from_mode(0o640)).unwrap();
     let old = sandbox.read("corosync.conf");
     let ended = sandbox.conf(&format!("{TOKEN} --write"));
@@ -48,7 +49,8 @@ fn write_follows_a_symlink() {
 #[test]
 fn a_refused_edit_writes_nothing() {
     let sandbox = Sandbox::new();
-    let (old, before) = (sandbox.read("corosync.conf"), inode(&sandbox));
+    let old = sandbox.read("corosync.conf");
+    let before = inode(&sandbox);
     let ended = sandbox.conf("edit corosync.conf -w --set nodelist.node[2].nodeid=2");
     assert_refused(&ended, "nodeid-twice");
     let ended = sandbox.conf("edit corosync.conf -w --set totem.token=5 --remove-node n9");
@@ -63,7 +65,8 @@ fn inode(sandbox: &Sandbox) -> u64 {
 #[test]
 fn a_no_op_edit_keeps_the_version_and_writes_nothing() {
     let sandbox = Sandbox::new();
-    let (old, before) = (sandbox.read("corosync.conf"), inode(&sandbox));
+    let old = sandbox.read("corosync.conf");
+    let before = inode(&sandbox);
     let ended = sandbox.conf("edit corosync.conf --write --set totem.secauth=on");
     assert_eq!(ended.code, 0);
     assert_eq!(ended.stderr, "note: corosync.conf needs no change; config_version is unchanged\n");

@@ -12,7 +12,10 @@ const OFFLINE: [&str; 4] = ["kubectl pvecm conf ", " --conf ", " --file ", " --r
 /// Reruns the commands in a page's console blocks. Returns the updated page and their number.
 fn regenerate(page: &str) -> (String, usize) {
     let sandbox = Sandbox::new();
-    let (mut text, mut in_console, mut runs, mut count) = (String::new(), false, false, 0);
+    let mut text = String::new();
+    let mut in_console = false;
+    let mut runs = false;
+    let mut count = 0;
     for line in page.lines() {
         let is_fence = line.starts_with("```");
         in_console = if is_fence { line == "```console" } else { in_console };

@@ -258,7 +258,8 @@ fn control_characters_in_arguments_are_escaped() {
 #[test]
 fn a_closed_pipe_changes_no_exit_code() {
     let url = Server::with(one_cluster()).url();
-    let (reading, closed) = (Plugin::new(&url), Plugin::new(&url));
+    let reading = Plugin::new(&url);
+    let closed = Plugin::new(&url);
     closed.write("prod.yaml", SPEC);
     let mut lines = command_lines(&reading);
     lines.extend(

@@ -11,7 +11,8 @@ use crate::server::{Server, one_cluster, stored_objects};
 fn the_cluster_name_is_optional_if_there_is_one_cluster() {
     let plugin = Plugin::new(&Server::with(one_cluster()).url());
     for command in ["status", "status --links", "explain", "history", "whatif", "pause", "resume"] {
-        let (named, unnamed) = (plugin.run(&format!("{command} prod")), plugin.run(command));
+        let named = plugin.run(&format!("{command} prod"));
+        let unnamed = plugin.run(command);
         assert!(named.stdout.contains("prod"), "{command}: {named:?}");
         assert_eq!((named.code, named.stdout), (unnamed.code, unnamed.stdout), "{command}");
     }

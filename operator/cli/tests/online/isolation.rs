@@ -64,7 +64,8 @@ fn a_bad_host_of_another_cluster_changes_no_answer() {
     }
     let with = Plugin::new(&Server::with(objects).url());
     for command in ["plan prod", "whatif prod", "import prod"] {
-        let (before, after) = (without.run(command), with.run(command));
+        let before = without.run(command);
+        let after = with.run(command);
         assert_eq!((after.code, &after.stdout), (before.code, &before.stdout), "{after:?}");
     }
     assert!(with.run("hosts").success().contains("spec.absence.until"));

@@ -63,7 +63,8 @@ fn an_expired_oidc_token_is_refreshed_by_kubectl() {
     let token = |expiry: i64| {
         format!("e30.{}.c2ln", URL_SAFE_NO_PAD.encode(json!({"exp": expiry}).to_string()))
     };
-    let (expired, fresh) = (token(1_600_000_000), token(32_000_000_000));
+    let expired = token(1_600_000_000);
+    let fresh = token(32_000_000_000);
     let server = Server::with(one_cluster());
     let provider = json!({"name": "oidc", "config": {"id-token": expired, "refresh-token": "r"}});
     let plugin = with_user(&server, &json!({"auth-provider": provider}));

@@ -15,7 +15,8 @@ const CHANGE: usize = 1;
 /// That request fails, and the next is refused, because the server does not know its roles yet.
 /// Also returns the requests that were answered.
 fn run(objects: &[Value], command: &str, restart_at: usize) -> (Output, Vec<Request>) {
-    let (objects, count) = (objects.to_vec(), AtomicUsize::new(0));
+    let objects = objects.to_vec();
+    let count = AtomicUsize::new(0);
     let server = Server::start(move |request| {
         match count.fetch_add(1, Ordering::Relaxed).checked_sub(restart_at) {
             Some(0) => failure(500, "InternalError", "shutting down"),

@@ -77,9 +77,10 @@ fn socks_handshake(mut client: &TcpStream) -> String {
 #[test]
 fn proxy_url_applies_even_to_loopback_and_despite_no_proxy() {
     let server = Server::with(one_cluster());
-    let (http, socks) =
-        (Proxy::start(&server, http_handshake), Proxy::start(&server, socks_handshake));
-    let (target, port) = (server.address, server.address.port());
+    let http = Proxy::start(&server, http_handshake);
+    let socks = Proxy::start(&server, socks_handshake);
+    let target = server.address;
+    let port = server.address.port();
     for (proxy, prefix, expected) in [
         (&http, "http://", format!("CONNECT {target} anonymous")),
         (&http, "http://me:p%40ss@", format!("CONNECT {target} Basic bWU6cEBzcw==")),
@@ -101,8 +102,8 @@ fn the_environment_selects_a_proxy_unless_no_proxy_names_the_server() {
     // connection to it stays on loopback and reaches the test's server.
     let target = format!("0.0.0.0:{}", server.address.port());
     let plugin = Plugin::new(&format!("http://{target}"));
-    let (http, socks) =
-        (Proxy::start(&server, http_handshake), Proxy::start(&server, socks_handshake));
+    let http = Proxy::start(&server, http_handshake);
+    let socks = Proxy::start(&server, socks_handshake);
     for (proxy, scheme) in [(&http, "http"), (&socks, "socks5")] {
         let url = format!("{scheme}://{}", proxy.address);
         for (no_proxy, is_proxied) in

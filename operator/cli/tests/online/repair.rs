@@ -18,7 +18,8 @@ impl Case {
     /// The change prod-7, which sets the token timeout, waits for approval.
     fn new() -> Self {
         let mut objects = fixture::objects(3, 2);
-        let (mut cluster, change) = (objects.remove(0), objects.remove(0));
+        let mut cluster = objects.remove(0);
+        let change = objects.remove(0);
         cluster["spec"]["repairs"] = json!({"enabled": true});
         cluster["status"]["problems"] = json!([{"code": "DaemonStopped", "severity": "Warning",
             "node": "n1", "headline": "pvestatd is stopped on n1"}]);
@@ -245,7 +246,8 @@ fn the_command_for_the_other_files_is_printed_as_soon_as_the_guests_are_back() {
         assert_eq!(output.code, Some(1), "{output:?}");
         output.stdout
     };
-    let (file, guest) = (json!({"file": "nodes/n3/pve-ssl.pem"}), json!({"guest": 100}));
+    let file = json!({"file": "nodes/n3/pve-ssl.pem"});
+    let guest = json!({"guest": 100});
     let printed = repair(std::slice::from_ref(&file));
     assert!(printed.contains("Next: run `pvecm-agent files restore`"), "{printed}");
     assert!(!printed.contains("no further repair"), "{printed}");

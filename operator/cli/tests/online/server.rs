@@ -160,6 +160,7 @@ pub fn read_request(connection: &TcpStream) -> Option<Request> {
     let mut body = vec![0; length.map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut body).ok()?;
     let mut words = headers.first()?.split([' ', '?']).map(str::to_owned);
-    let (method, path) = (words.next()?, words.next()?);
+    let method = words.next()?;
+    let path = words.next()?;
     Some(Request { method, path, headers, body })
 }

@@ -276,7 +276,8 @@ mod tests {
     #[test]
     fn returns_objects_unchanged_and_updates_the_index() {
         let cache = CompressedCache::default();
-        let (free, claimed) = (host("n1", "1", None), host("n1", "2", Some("prod")));
+        let free = host("n1", "1", None);
+        let claimed = host("n1", "2", Some("prod"));
         assert_eq!(cache.put(free).len(), 1);
         assert_eq!(cache.marked("pve", &of("prod")), [""; 0]);
         assert_eq!(cache.put(claimed.clone()).len(), 1);

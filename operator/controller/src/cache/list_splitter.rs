@@ -25,7 +25,8 @@ impl ListSplitter {
     ) -> Result<(), E> {
         let mut from = 0;
         for (at, byte) in bytes.iter().enumerate() {
-            let (was_in_array, was_in_item) = (self.in_array, self.in_item());
+            let was_in_array = self.in_array;
+            let was_in_item = self.in_item();
             let is_mark = matches!(byte, b'"' | b'\\' | b'{' | b'}' | b'[' | b']');
             if was_in_item && !is_mark && !self.is_escaped {
                 continue;
@@ -88,7 +89,8 @@ mod tests {
     }
 
     fn cut(text: &[u8], size: usize) -> (Vec<Value>, serde_json::Result<Value>) {
-        let (mut items, mut found) = (ListSplitter::default(), Vec::new());
+        let mut items = ListSplitter::default();
+        let mut found = Vec::new();
         for bytes in text.chunks(size) {
             items.feed(bytes, |item| from_slice(item).map(|item| found.push(item))).unwrap();
         }

@@ -184,7 +184,8 @@ mod tests {
     /// stands for a response that never arrives.
     async fn run_with(answers: &[String]) -> String {
         let log = Arc::new(Mutex::new(Vec::new()));
-        let (asked, mut left) = (log.clone(), Vec::from(answers).into_iter());
+        let asked = log.clone();
+        let mut left = Vec::from(answers).into_iter();
         let server = tower::service_fn(move |request: http::Request<Body>| {
             let mut query = request.uri().query().unwrap_or_default().split('&');
             let from = query.find_map(|pair| pair.strip_prefix("resourceVersion="));

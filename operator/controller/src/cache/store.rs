@@ -93,7 +93,8 @@ impl Stores {
 
     /// The clusters to reconcile when a host changes: those that it is a member or witness of.
     fn interested(&self, host: &PveHost) -> BTreeSet<ClusterKey> {
-        let (namespace, name) = (host.namespace().unwrap_or_default(), host.name_any());
+        let namespace = host.namespace().unwrap_or_default();
+        let name = host.name_any();
         let served = host.status.iter().flat_map(|status| &status.clusters);
         let served = served.map(|served| served.name.clone());
         let naming = marked(&self.clusters, &namespace, &Mark::Asks(name));
@@ -217,12 +218,14 @@ pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
     let mut stores = Stores::default();
     let mut writers = Vec::new();
     for _ in 0..scopes {
-        let (clusters, hosts) = (new_cache(&mut stores.clusters), new_cache(&mut stores.hosts));
+        let clusters = new_cache(&mut stores.clusters);
+        let hosts = new_cache(&mut stores.hosts);
         writers.push((clusters, hosts, new_cache(&mut stores.changes)));
     }
     let stores = Arc::new(stores);
     let intake = |(clusters, hosts, changes)| {
-        let (to, known) = (news.clone(), stores.clone());
+        let to = news.clone();
+        let known = stores.clone();
         // Hosts get no watch event of their own when the cluster that manages them is deleted.
         let about_cluster = move |cluster: &PveCluster| {
             let key = cluster_key(cluster);
@@ -236,7 +239,8 @@ pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
             others.for_each(|other| to.clusters.now(other));
             to.clusters.now(key);
         };
-        let (to, known) = (news.clone(), stores.clone());
+        let to = news.clone();
+        let known = stores.clone();
         let about_host = move |host: &PveHost| {
             known.interested(host).into_iter().for_each(|key| to.clusters.now(key));
             to.hosts.now(host_key(host));

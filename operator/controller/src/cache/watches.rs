@@ -59,7 +59,8 @@ impl Source {
         mut take: T,
     ) -> impl Future<Output = ()> + Send + use<K, T> {
         let mut reflector = Reflector::new(self.client.clone(), scope);
-        let (mut restores, mut cold) = (self.restores.clone(), Some(warmth.clone()));
+        let mut restores = self.restores.clone();
+        let mut cold = Some(warmth.clone());
         // Do not wait for a namespace that was deleted along with its Role. The other namespaces
         // must still be served.
         let is_one_of_several = scope.is_some();

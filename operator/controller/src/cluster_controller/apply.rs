@@ -150,7 +150,8 @@ async fn write_claim(
 ) -> Result<(), ApiError> {
     let stored_claim = |host: &PveHost| host.status.as_ref()?.cluster.clone();
     let is_update = stored_claim(host).is_some_and(|stored| stored.uid == claim.uid);
-    let (name, status) = (&host.name_any(), json!({"cluster": claim}));
+    let name = &host.name_any();
+    let status = json!({"cluster": claim});
     let version = host.metadata.resource_version.as_deref();
     let target = Target { namespace, name, version, manager: MANAGER };
     let conflict = match access.apply_status::<PveHost>(target, &status).await {
@@ -219,7 +220,8 @@ fn object(
     number: u64,
     cluster: &PveCluster,
 ) -> Result<PveChange, ConvertError> {
-    let (name, uid) = (cluster.name_any(), cluster.uid().unwrap_or_default());
+    let name = cluster.name_any();
+    let uid = cluster.uid().unwrap_or_default();
     let owner = OwnerReference {
         api_version: PveCluster::api_version(&()).into_owned(),
         kind: PveCluster::kind(&()).into_owned(),
@@ -273,7 +275,8 @@ async fn finish(
     access: &ApiClient,
 ) -> Result<Applied, ApiError> {
     let Some((change, _)) = seen.open() else { return Ok(Applied::Nothing) };
-    let (outcome, message) = (ending.outcome(), limited(&ending.to_string()));
+    let outcome = ending.outcome();
+    let message = limited(&ending.to_string());
     write(seen, access, None, |status| {
         for host in given_up(change, &seen.state.observed.hosts, outcome) {
             status.hosts.retain(|known| known.host != host.as_str());

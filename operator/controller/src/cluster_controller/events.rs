@@ -157,11 +157,13 @@ pub async fn of_waiting_change(change: &PveChange, request: &str, context: &Cont
 
 /// Returns the event for a condition, or `None` if its status and reason are unchanged.
 fn news(old: Option<&Condition>, now: &Condition) -> Option<ClusterEvent> {
-    let (is_true, reason) = (now.status == "True", now.reason.as_str());
+    let is_true = now.status == "True";
+    let reason = now.reason.as_str();
     let was = old.map(|old| old.reason.as_str()).unwrap_or_default();
     let was_true = old.is_some_and(|old| old.status == "True");
     let is_same = old.is_some_and(|old| old.status == now.status) && was == reason;
-    let (no_quorum, silent) = (Blocker::NotQuorate.reason(), reason::HEARTBEAT_STALE);
+    let no_quorum = Blocker::NotQuorate.reason();
+    let silent = reason::HEARTBEAT_STALE;
     match now.type_.as_str() {
         _ if is_same => None,
         kind::STALLED if is_true => Some(ClusterEvent::Stalled),
@@ -227,7 +229,8 @@ mod tests {
             let is_normal = matches!(news.type_(), EventType::Normal);
             [format!("| `{news:?}`"), if is_normal { "Normal" } else { "Warning" }.to_owned()]
         });
-        let (rows, wanted): (Vec<_>, Vec<_>) = (rows.map(cells).collect(), wanted.collect());
+        let rows: Vec<_> = rows.map(cells).collect();
+        let wanted: Vec<_> = wanted.collect();
         assert_eq!(rows, wanted);
     }
 
@@ -241,9 +244,12 @@ mod tests {
             observed_generation: None,
             last_transition_time: jiff::Timestamp::UNIX_EPOCH.into(),
         };
-        let (fine, stale) = (("True", "HeartbeatFresh"), ("False", "HeartbeatStale"));
-        let (quorate, lost) = (("True", "Quorate"), ("False", "NotQuorate"));
-        let (unknown, unformed) = (("Unknown", "Unknown"), ("Unknown", "NotFormed"));
+        let fine = ("True", "HeartbeatFresh");
+        let stale = ("False", "HeartbeatStale");
+        let quorate = ("True", "Quorate");
+        let lost = ("False", "NotQuorate");
+        let unknown = ("Unknown", "Unknown");
+        let unformed = ("Unknown", "NotFormed");
         for (kind, was, is, expected) in [
             (kind::HOSTS_CONNECTED, fine, stale, Some(ClusterEvent::HostsSilent)),
             (kind::HOSTS_CONNECTED, unknown, stale, Some(ClusterEvent::HostsSilent)),
@@ -262,7 +268,8 @@ mod tests {
             (kind::STALLED, ("True", "HostAway"), ("False", "AsWanted"), None),
             (kind::READY, fine, lost, None),
         ] {
-            let (was, is) = (condition(kind, was), condition(kind, is));
+            let was = condition(kind, was);
+            let is = condition(kind, is);
             assert_eq!(
                 news(Some(&was), &is),
                 expected,

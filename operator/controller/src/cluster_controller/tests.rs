@@ -418,7 +418,8 @@ async fn the_change_of_a_deleted_cluster_ends_and_loses_its_finalizer() {
 /// Otherwise an alert would fire forever for a cluster that was deleted under another leader.
 #[tokio::test]
 async fn a_replica_without_the_lease_forgets_a_cluster_that_is_gone() {
-    let (server, key) = (world(), ClusterKey::new("pve", "prod"));
+    let server = world();
+    let key = ClusterKey::new("pve", "prod");
     for is_there in [true, false] {
         if !is_there {
             server.lock().unwrap().objects.remove(&format!("{GROUP}/pveclusters/prod"));

@@ -49,7 +49,8 @@ pub fn hosts(bytes: &[u8]) {
     let (Ok(from), Ok(to)) = ("n2".parse::<NodeName>(), "b1".parse::<NodeName>()) else { return };
     let files: Files = [(HOSTS, String::from_utf8_lossy(bytes).into_owned())].into();
     let renamed = member_changes(&files, "n1", &from, &to).files;
-    let (before, after) = (&files[HOSTS], &renamed[HOSTS]);
+    let before = &files[HOSTS];
+    let after = &renamed[HOSTS];
     assert_eq!(before.lines().count(), after.lines().count());
     for (old, new) in before.lines().zip(after.lines()).filter(|(old, new)| old != new) {
         assert!(old.to_ascii_lowercase().contains("n2"), "{old:?} is not a line of the node");

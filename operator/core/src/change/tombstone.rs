@@ -87,7 +87,8 @@ mod tests {
             (Departure::Separated, r#","livesAlone":true"#),
             (Departure::Dead { authkey_generation: 0 }, r#","keepsKey":0"#),
         ] {
-            let (name, id) = ("n4".parse().unwrap(), NodeId::try_from(4_u32).unwrap());
+            let name = "n4".parse().unwrap();
+            let id = NodeId::try_from(4_u32).unwrap();
             let tombstone = Tombstone::new(name, id, None, departure);
             let json = serde_json::to_string(&tombstone).unwrap();
             assert_eq!(json, format!(r#"{{"name":"n4","nodeId":4{stored}}}"#));

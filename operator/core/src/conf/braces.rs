@@ -13,7 +13,8 @@ pub fn with_braces_restored(text: &str) -> Option<String> {
     // The indentation of each section that is open.
     let (mut open, mut restored): (Vec<&str>, String) = Default::default();
     for line in text.lines() {
-        let (content, indent) = (line.trim(), &line[..line.len() - line.trim_start().len()]);
+        let content = line.trim();
+        let indent = &line[..line.len() - line.trim_start().len()];
         let is_text = !content.is_empty() && !content.starts_with('#');
         let closes = content == "}";
         let has_ended = |outer: &mut &str| outer.len() >= indent.len() + usize::from(closes);
@@ -48,7 +49,8 @@ mod tests {
     fn any_missing_or_doubled_brace_is_restored() {
         let keys = |text: &str| flat(&Document::parse(text.as_bytes()));
         for (at, brace) in FILE.match_indices(['{', '}']) {
-            let (before, after) = (&FILE[..at], &FILE[at + 1..]);
+            let before = &FILE[..at];
+            let after = &FILE[at + 1..];
             let doubled = (brace == "}").then(|| {
                 let indent = before.rsplit('\n').next().unwrap();
                 format!("{before}}}\n{indent}}}{after}")

@@ -434,7 +434,10 @@ fn repeated<'a, A, T: Ord>(
 pub(super) fn read_node<'d, A: From<&'d str>>(
     section: &SectionView<'d>,
 ) -> Result<Node<A>, ConfError> {
-    let (mut name, mut id, mut votes, mut addresses) = (None, None, None, BTreeMap::new());
+    let mut name = None;
+    let mut id = None;
+    let mut votes = None;
+    let mut addresses = BTreeMap::new();
     for (key, value) in section.keys() {
         match key {
             b"name" => name = Some(value),

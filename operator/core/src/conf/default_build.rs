@@ -23,7 +23,8 @@ impl BuildConflict {
             Some(b"udpu") => return Some(Self::Transport(Transport::Udpu)),
             Some(_) | None => {}
         }
-        let (secauth, cipher) = (totem("secauth"), totem("crypto_cipher"));
+        let secauth = totem("secauth");
+        let cipher = totem("crypto_cipher");
         let default = secauth.is_none_or(|value| value == b"on");
         let is_on = |value: Option<&[u8]>| value.map_or(default, |value| value != b"none");
         if !is_on(cipher) || !is_on(totem("crypto_hash")) {

@@ -82,7 +82,8 @@ pub fn carried(config: &Config, network: IpNet) -> Result<BTreeMap<NodeId, Strin
     let mut addresses = BTreeMap::new();
     for node in &config.nodes {
         let Some((link, written)) = node.addresses.first_key_value() else { continue };
-        let (link, name) = (*link, node.name.to_string());
+        let link = *link;
+        let name = node.name.to_string();
         let Ok(address) = written.parse::<IpAddr>() else {
             return Err(CarryError::HostName { node: name, name: written.clone(), link });
         };
@@ -91,7 +92,8 @@ pub fn carried(config: &Config, network: IpNet) -> Result<BTreeMap<NodeId, Strin
         };
         let (one, first) = first.get_or_insert_with(|| (name.clone(), old)).clone();
         if first != old {
-            let (other, second) = (name, old);
+            let other = name;
+            let second = old;
             return Err(CarryError::SeveralNetworks { one, first, other, second, link });
         }
         if is_reserved(new, network) {

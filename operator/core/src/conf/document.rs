@@ -28,7 +28,8 @@ impl Document {
         // Estimate the number of parsed lines: most lines are keys, and few are shorter than 20
         // bytes.
         let mut reader = Reader::new(bytes, bytes.len() / 20);
-        let (mut rare, mut place) = (Rare::new(bytes), Place::FIRST);
+        let mut rare = Rare::new(bytes);
+        let mut place = Place::FIRST;
         for line in lines(bytes) {
             reader.take(place, line.len(), rare.is_before(line.end));
             place = place.next(line.len());

@@ -36,7 +36,9 @@ impl fmt::Display for HostDrift {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let value = |value: &Option<String>| value.clone().unwrap_or_else(|| "nothing".to_owned());
         let Self { key, pmxcfs, disk, running } = self;
-        let (pmxcfs, disk, running) = (value(pmxcfs), value(disk), value(running));
+        let pmxcfs = value(pmxcfs);
+        let disk = value(disk);
+        let running = value(running);
         write!(
             f,
             "{key}: /etc/pve has {pmxcfs}, the local file has {disk}, the running daemon has \
@@ -86,7 +88,8 @@ pub fn of_host(places: &Places<'_>) -> Vec<HostDrift> {
     let of_daemon = running.iter().flat_map(Flat::keys).filter(|key| !key.starts_with("runtime."));
     let keys: BTreeSet<&String> = one.keys().chain(other.keys()).chain(of_daemon).collect();
     let differs = |key: &&&String| {
-        let (pmxcfs, disk) = (one.get(**key), other.get(**key));
+        let pmxcfs = one.get(**key);
+        let disk = other.get(**key);
         let runs = running.as_ref().map(|running| running.get(**key));
         // Call the expensive `is_applied` last, since almost all keys are equal.
         pmxcfs != disk || runs.is_some_and(|runs| !same(disk, runs) && is_applied(key))
@@ -121,7 +124,8 @@ pub enum CmapMatch {
 /// Compares the keys whose active value cmap shows, except the version. The logging keys are left
 /// out too, because administrators change them at run time.
 pub fn compare_with_cmap(file: &[u8], cmap: &BTreeMap<String, String>) -> CmapMatch {
-    let (written, running) = (flat(&Document::parse(file)), flat_cmap(cmap));
+    let written = flat(&Document::parse(file));
+    let running = flat_cmap(cmap);
     let differs = |key: &&String| {
         !key.starts_with("runtime.")
             && !key.starts_with("logging.")

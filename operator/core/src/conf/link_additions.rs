@@ -25,7 +25,8 @@ pub fn only_adds_links(old: &Document, new: &Document) -> bool {
             || key.starts_with("totem.interface[") && key.ends_with("].knet_link_priority")
             || is_of_added_link(key)
     };
-    let (old, new) = (flat(old), flat(new));
+    let old = flat(old);
+    let new = flat(new);
     old.keys().chain(new.keys()).all(|key| old.get(key) == new.get(key) || may_differ(key))
 }
 

@@ -152,7 +152,8 @@ impl TotemOptions {
     /// Returns the desired options that differ from `written`.
     #[must_use]
     pub fn beyond(self, written: Self) -> Self {
-        let (own, old) = (self, written);
+        let own = self;
+        let old = written;
         Self {
             token_millis: if_changed(own.token_millis, old.token_millis),
             token_coefficient_millis: if_changed(

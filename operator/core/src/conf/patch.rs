@@ -25,10 +25,13 @@ impl<'d> Patch<'d> {
 
     /// Replaces a key's value and keeps the spacing around it.
     pub(super) fn replace_value(&mut self, key: &Mark, value: &str) {
-        let (bytes, line, old) = (self.document.as_bytes(), key.span(), key.value());
+        let bytes = self.document.as_bytes();
+        let line = key.span();
+        let old = key.value();
         // Proxmox VE needs a space after the colon, which a key without a value may lack.
         let space = if old.is_empty() { " " } else { "" };
-        let (before, after) = (&bytes[line.start..old.start], &bytes[old.end..line.end]);
+        let before = &bytes[line.start..old.start];
+        let after = &bytes[old.end..line.end];
         self.splices.replace(line, &[before, space.as_bytes(), value.as_bytes(), after]);
     }
 
@@ -68,7 +71,8 @@ impl<'d> Patch<'d> {
         name: &str,
         sections: &[Vec<(&str, S)>],
     ) {
-        let (document, bytes) = (self.document, self.document.as_bytes());
+        let document = self.document;
+        let bytes = self.document.as_bytes();
         let (at, style, inner) = if let Some(sibling) = parent.sections(name).next_back() {
             let style = Style::of_line(&bytes[sibling.open().span()]);
             (sibling.close().span().end, style, Style::inside(&sibling))
@@ -117,9 +121,11 @@ impl<'d> Patch<'d> {
         let Spliced { bytes, changes } = splices.apply(document.as_bytes());
         // Skip the first and last entries, which are placeholders for the root section and not real
         // lines.
-        let (old, end) = (document.marks(), document.marks().len() - 1);
+        let old = document.marks();
+        let end = document.marks().len() - 1;
         let mut reader = Reader::new(&bytes, old.len() + changes.len());
-        let (mut at, mut moved) = (1, Moved { from: Place::FIRST, to: Place::FIRST });
+        let mut at = 1;
+        let mut moved = Moved { from: Place::FIRST, to: Place::FIRST };
         for (removed, inserted) in changes {
             let up_to = |place: usize, at: usize| {
                 at + old[at..end].partition_point(|mark| mark.place().start < place)

@@ -209,7 +209,8 @@ fn pings(
 /// included if either of its components changes, even if their sum does not.
 #[must_use]
 pub fn changed_values(old: &Config, new: &Config) -> ChangedValues {
-    let (before, after) = (other_values(old), other_values(new));
+    let before = other_values(old);
+    let after = other_values(new);
     let is_gone = |key: &Key| after.iter().all(|(other, _)| other != key);
     // An effective value reverts to its default and never disappears, even if its link is removed.
     let (fall_back, mut gone): (Vec<_>, Vec<_>) = before
@@ -229,7 +230,8 @@ pub fn changed_values(old: &Config, new: &Config) -> ChangedValues {
         set.push((Key::of(EFFECTIVE, "token"), token.to_string()));
     }
     for at in 0..old.nodes.len().max(new.nodes.len()) {
-        let (were, are) = (node_values(old.nodes.get(at)), node_values(new.nodes.get(at)));
+        let were = node_values(old.nodes.get(at));
+        let are = node_values(new.nodes.get(at));
         for ((_, was), (name, is)) in were.iter().zip(&are) {
             match is {
                 _ if was == is => {}

@@ -163,7 +163,8 @@ fn c_text_end(line: &[u8], nul: Option<usize>) -> Option<usize> {
 
 /// A lookup table for speed, since a file consists mostly of names.
 const STORABLE: [bool; 256] = {
-    let (mut table, mut byte) = ([false; 256], 0_u8);
+    let mut table = [false; 256];
+    let mut byte = 0_u8;
     while byte < 128 {
         let stored =
             byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'/' | b':' | b'-');

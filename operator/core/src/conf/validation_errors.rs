@@ -45,7 +45,8 @@ fn of_totem(document: &Document, totem: &SectionView<'_>, found: &mut Vec<ConfEr
     let transport = Transport::read(totem).err();
     let other = TotemOptions::read(totem).err().filter(|why| Some(why) != transport.as_ref());
     found.extend(transport.into_iter().chain(other));
-    let (interfaces, is_knet) = (totem.sections("interface"), is_knet(totem));
+    let interfaces = totem.sections("interface");
+    let is_knet = is_knet(totem);
     found.extend(interfaces.filter_map(|section| read_interface(&section, is_knet).err()));
 }
 

@@ -77,7 +77,8 @@ impl Schedule {
     /// Updates the timers, and returns the message that is due. It stays due until its entries are
     /// in the journal.
     pub fn due(&mut self, journal: &Journal, situation: &Situation<'_>) -> Option<Message> {
-        let (topics, now) = (situation.topics(), situation.now);
+        let topics = situation.topics();
+        let now = situation.now;
         self.present.update(topics.keys().cloned(), now);
         let open = journal.0.iter().filter(|(_, entry)| entry.is_open());
         let gone =

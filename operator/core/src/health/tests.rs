@@ -19,7 +19,8 @@ use crate::situation::Situation;
 type Reports = BTreeMap<HostName, HostHealth>;
 
 fn problems(world: &World, health: &Reports) -> Vec<Problem> {
-    let (namespace, cluster) = (Some("pve".to_owned()), Some("prod".to_owned()));
+    let namespace = Some("pve".to_owned());
+    let cluster = Some("prod".to_owned());
     let scope = Scope { has_all_reports: true, namespace, cluster, ..Scope::default() };
     find_problems(
         &world.text(),

@@ -23,7 +23,8 @@ pub fn check_member(
     me: NodeId,
     observed: &HostState,
 ) -> Result<(), CheckFailure> {
-    let (stage, expects) = (&pending.stage, pending.expects.as_ref());
+    let stage = &pending.stage;
+    let expects = pending.expects.as_ref();
     parent_is_active(expects, observed)?;
     check_addresses_loaded(observed)?;
     links_are_connected(stage, observed.corosync.as_ref())?;

@@ -85,7 +85,8 @@ mod tests {
     fn equal_files_share_their_cache() {
         let text = "totem {\n  config_version: 7\n}\n";
         let before = Some(file(text));
-        let (same, other) = (file(text), file("totem {\n  config_version: 8\n}\n"));
+        let same = file(text);
+        let other = file("totem {\n  config_version: 8\n}\n");
         let kept = same.or_known([&None, &before]);
         assert!(before.as_ref().is_some_and(|before| Arc::ptr_eq(&kept.0, &before.0)));
         assert_eq!(kept.version(), Some(ConfigVersion(7)));

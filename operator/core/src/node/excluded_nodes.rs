@@ -115,7 +115,8 @@ mod tests {
     /// The node's old configuration has other links, so it would be cut off and its vote lost.
     #[test]
     fn refuses_the_stage_when_an_excluded_node_is_online() {
-        let (stage, before) = (stage(&[1, 2, 3]), text(&[1, 2, 3]));
+        let stage = stage(&[1, 2, 3]);
+        let before = text(&[1, 2, 3]);
         let check = |corosync: Option<&CorosyncView>| {
             check_excluded_nodes_offline(&stage, Some(&before), corosync)
         };

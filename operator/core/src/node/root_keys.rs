@@ -111,7 +111,8 @@ mod tests {
     }
 
     fn removed(name: &str, keys: &[RootKey]) -> Revocation {
-        let (machine_id, node_id) = (Some(name.to_owned()), 4.try_into().unwrap());
+        let machine_id = Some(name.to_owned());
+        let node_id = 4.try_into().unwrap();
         let name = name.parse().unwrap();
         let gone = Tombstone { name, node_id, machine_id, keeps_key: None, lives_alone: false };
         Revocation::of_removed(&gone, keys)

@@ -17,7 +17,8 @@ use crate::ids::ConfigVersion;
 /// Returns the file that corosync runs. `earlier` has the files that it ran before, newest first.
 #[must_use]
 pub fn identify(state: &HostState, earlier: &[ConfFile]) -> Option<ConfFile> {
-    let (cmap, version) = (&*state.corosync.as_ref()?.values, state.running_version()?);
+    let cmap = &*state.corosync.as_ref()?.values;
+    let version = state.running_version()?;
     let has_version = |file: &&ConfFile| file.config().is_some_and(|it| it.version == version);
     let is_equal = |file: &&ConfFile| compare_with_cmap(file, cmap) == CmapMatch::Equal;
     let distributed = state.disk_conf.as_ref().filter(|_| state.disk_conf == state.pmxcfs_conf);
@@ -46,7 +47,8 @@ fn with_running_addresses(
     cmap: &BTreeMap<String, String>,
     version: ConfigVersion,
 ) -> Option<ConfFile> {
-    let (config, running) = (file.config()?, flat_cmap(cmap));
+    let config = file.config()?;
+    let running = flat_cmap(cmap);
     let mut document = Document::parse(file);
     for link in config.links() {
         let address = |node: &Node| {
@@ -134,7 +136,8 @@ mod tests {
         }
         let corosync =
             CorosyncView { values: Arc::new(values), quorate: true, ..CorosyncView::default() };
-        let (pmxcfs_conf, disk_conf) = (Some(file(written)), Some(file(written)));
+        let pmxcfs_conf = Some(file(written));
+        let disk_conf = Some(file(written));
         HostState { corosync: Some(corosync), pmxcfs_conf, disk_conf, ..HostState::default() }
     }
 

@@ -42,7 +42,8 @@ pub fn holds(stage: &Stage, me: Option<NodeId>, observed: &HostState) -> Result<
             if started == Some(value) {
                 return Ok(());
             }
-            let (key, expected) = (key.clone(), value.clone());
+            let key = key.clone();
+            let expected = value.clone();
             Err(CheckFailure::OtherStartValue { key, started: started.cloned(), expected })
         }
         Probe::LinkConnected { link } => down(corosync, *link, &others)
@@ -112,7 +113,8 @@ fn every_member_runs(corosync: &CorosyncView, version: ConfigVersion) -> Result<
         }
         let running = value("config_version");
         if running != Some(&expected) {
-            let (node, running) = (*node, running.cloned());
+            let node = *node;
+            let running = running.cloned();
             return Err(CheckFailure::MemberRunsOtherVersion { node, running, expected: version });
         }
     }
@@ -126,7 +128,8 @@ fn check_probe(probe: &Probe, corosync: &CorosyncView) -> Result<(), CheckFailur
             if running == value.as_ref() {
                 return Ok(());
             }
-            let (key, expected) = (key.clone(), value.clone());
+            let key = key.clone();
+            let expected = value.clone();
             Err(CheckFailure::OtherRunningValue { key, running: running.cloned(), expected })
         }
         // Checked elsewhere: `StartedWith` and `LinkConnected` by `holds`, and `AuthkeyTaken`,

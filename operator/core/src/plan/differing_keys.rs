@@ -76,6 +76,7 @@ fn assumed_baseline<'a>(
         let member = Member { node, view: observed.hosts.get(&node.host)? };
         Some((listed.id, (member, MemberState::Running)))
     });
-    let (conf, nodes) = (conf.clone(), nodes.collect());
+    let conf = conf.clone();
+    let nodes = nodes.collect();
     Some(Baseline { conf, document, config, nodes, gone: Vec::new(), drifted: BTreeMap::new() })
 }

@@ -321,7 +321,8 @@ fn act_on_qdevice(device: &mut DeviceView, action: &Action, issuer: Option<&Auth
         | Action::ImportCertificate { authority, generation, .. } => {
             let issuer = issuer.filter(|issuer| issuer.certificate == *authority);
             device.laid = issuer.map(|issuer| {
-                let (authority, generation) = (issuer.fingerprint, *generation);
+                let authority = issuer.fingerprint;
+                let generation = *generation;
                 let certificate = CertificateView { authority, generation };
                 StagedCertificateView { certificate, request: None }
             });

@@ -24,7 +24,8 @@ pub(super) fn review(planned: Planned, situation: Situation<'_>) -> Planned {
     let follows_spec =
         !matches!(&planned, Ok(next) if next.as_ref().is_none_or(|it| it.motive != Motive::Spec));
     let Some(intent) = situation.intent().filter(|_| follows_spec) else { return planned };
-    let (mut answers, mut awaited) = (Vec::new(), Vec::new());
+    let mut answers = Vec::new();
+    let mut awaited = Vec::new();
     for (host, answer) in situation.rehearsals(&intent) {
         let name = situation.observed.hosts[host].hostname.as_str();
         match answer {
@@ -73,7 +74,8 @@ fn refusals(answers: &Answers<'_>, of_planner: Option<&Obstacle>) -> Option<Obst
         answer.refusals.iter().for_each(|text| nodes_by_text.entry(text).or_default().push(node));
     }
     let cure = Field::of_cluster("management.gateway").choose();
-    let (mut gateway, mut others) = (None, Vec::new());
+    let mut gateway = None;
+    let mut others = Vec::new();
     for (text, nodes) in nodes_by_text {
         let refused = |text: &str| {
             Obstacle::new(Cause::HostRefusesEdit, format!("{}: {text}", listed(&nodes)))

@@ -136,7 +136,8 @@ mod tests {
 
     /// These nodes have left 10.0.0.0/24 for 10.6.0.0/24. All nodes also have an address in 10.1.0.0/24.
     fn found(moved: &[u32], knows_successor: bool) -> Option<StaleLink> {
-        let (mut world, mut health) = (World::running(3, &[0]), BTreeMap::new());
+        let mut world = World::running(3, &[0]);
+        let mut health = BTreeMap::new();
         for number in 1..=3 {
             let address = |network| format!("10.{network}.0.{number}/24").parse().unwrap();
             let has_moved = moved.contains(&number);

@@ -180,7 +180,8 @@ impl Message {
     /// Creates a message that carries only a phase.
     #[must_use]
     pub const fn bare(attempt: Attempt, from: NodeId, phase: Phase) -> Self {
-        let (writable, over_parent) = (false, false);
+        let writable = false;
+        let over_parent = false;
         Self { attempt, from, phase, writable, writer: None, over_parent, key: None, unheld: None }
     }
 

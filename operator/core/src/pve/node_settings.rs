@@ -137,7 +137,8 @@ pub fn settings_of(kind: SettingKind, contents: &str, node: &str) -> BTreeSet<No
 /// A section starts with `type: name`, or only with its name in a mapping file. Its properties are
 /// indented.
 fn sections(kind: SettingKind, contents: &str, node: &str) -> Vec<String> {
-    let (mut found, mut section) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut section = None;
     for line in contents.lines().filter(|line| !line.starts_with('#')) {
         if !line.starts_with(char::is_whitespace) {
             section = line.rsplit(':').next().map(str::trim).filter(|name| !name.is_empty());

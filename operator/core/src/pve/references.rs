@@ -139,7 +139,8 @@ pub fn remove_node(
     node: &str,
     names: &BTreeSet<&str>,
 ) -> Result<String, OnlyNode> {
-    let (mut edited, mut rest) = (String::with_capacity(text.len()), 0);
+    let mut edited = String::with_capacity(text.len());
+    let mut rest = 0;
     let found = values(kind, text);
     for (section, line) in found.filter(|(name, line)| names.contains(name) && line.names(node)) {
         if !kind.is_list() || line.tokens().all(|token| name_of(token) == node) {
@@ -156,7 +157,8 @@ pub fn remove_node(
 /// Gives a node another name in every entry, and keeps every other byte.
 #[must_use]
 pub fn rename_node(kind: ReferenceKind, text: &str, from: &str, to: &str) -> String {
-    let (mut edited, mut rest) = (String::with_capacity(text.len()), 0);
+    let mut edited = String::with_capacity(text.len());
+    let mut rest = 0;
     for (_, Value { value, at }) in values(kind, text) {
         edited.push_str(&text[rest..at]);
         for token in value.split_inclusive(is_separator) {
@@ -197,7 +199,8 @@ impl<'a> Value<'a> {
 
     /// Removes a node with the separators before it, or with those after it if it is the first.
     fn without(&self, node: &str) -> String {
-        let (mut kept, mut rest) = (String::new(), self.value);
+        let mut kept = String::new();
+        let mut rest = self.value;
         while !rest.is_empty() {
             let gap = rest.len() - rest.trim_start_matches(is_separator).len();
             let (separators, behind) = rest.split_at(gap);

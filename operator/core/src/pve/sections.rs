@@ -69,7 +69,8 @@ pub(crate) fn sections(text: &str) -> impl Iterator<Item = Section<'_>> {
                 section.lines.push(line);
             }
         } else if let Some((kind, name)) = line.split_once(':') {
-            let (kind, name) = (kind.trim(), name.trim());
+            let kind = kind.trim();
+            let name = name.trim();
             found.push(Section { kind, name, lines: Vec::new() });
         }
     }

@@ -208,7 +208,8 @@ impl Interruption {
             1 => ("is", "which is"),
             _ => ("are all", "one host at a time, each"),
         };
-        let (hosts, most) = (hosts.join(", "), self.most_secs);
+        let hosts = hosts.join(", ");
+        let most = self.most_secs;
         match self.risk {
             Risk::Live => f.write_str("no interruption"),
             Risk::NodeRestart if self.removes => {
@@ -274,7 +275,8 @@ impl ApprovalRequest {
     /// The request for a change with these stages.
     #[must_use]
     pub fn new(change: &str, summary: &str, stages: &[Stage], need: Need, command: String) -> Self {
-        let (change, summary) = (change.to_owned(), summary.to_owned());
+        let change = change.to_owned();
+        let summary = summary.to_owned();
         Self { change, summary, need, interruption: Interruption::of(stages), command }
     }
 }

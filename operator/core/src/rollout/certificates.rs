@@ -46,7 +46,8 @@ pub(super) fn issued<'a>(
 /// Returns why the next stage lacks certificates, if it does.
 pub(super) fn missing(change: &OpenChange, state: &ManagedCluster) -> Option<CertificateWait> {
     let next = change.next_stage()?;
-    let (mut unsigned, mut first_authority) = (Vec::new(), None);
+    let mut unsigned = Vec::new();
+    let mut first_authority = None;
     for host in next.actions.keys().filter(|host| next.receives_certificate(host)) {
         match state.observed.hosts.get(host).map(|view| issued(view, &state.witnesses)) {
             None | Some(Issued::Unasked) => {

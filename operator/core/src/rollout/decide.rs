@@ -120,7 +120,8 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
     let desired = match (&cluster.desired, &cluster.name_owner) {
         (Err(invalid), _) => return stalled(StallReason::InvalidSpec(invalid.clone())),
         (Ok(_), Some(owner)) => {
-            let (owner, name) = (owner.clone(), cluster.corosync_name.clone());
+            let owner = owner.clone();
+            let name = cluster.corosync_name.clone();
             return stalled(StallReason::NameTaken { owner, name });
         }
         (Ok(desired), None) => desired,
@@ -146,7 +147,8 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
 
 /// No change starts while a node may go down.
 fn held(state: &ManagedCluster, summary: &str) -> Option<NextStep> {
-    let (node, name) = (state.maintained_node()?, &state.cluster.as_ref()?.name);
+    let node = state.maintained_node()?;
+    let name = &state.cluster.as_ref()?.name;
     // A preview has no namespace.
     let scope = if state.namespace.is_empty() {
         String::new()

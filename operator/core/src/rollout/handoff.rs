@@ -32,7 +32,8 @@ fn imported(
     change: &OpenChange,
     state: &ManagedCluster,
 ) -> (Vec<Relayed>, BTreeMap<HostName, String>) {
-    let (mut kept, mut encrypt_for) = (Vec::new(), BTreeMap::new());
+    let mut kept = Vec::new();
+    let mut encrypt_for = BTreeMap::new();
     let within = change.released_count().saturating_add(1);
     let stages = change.stages.iter().take(within);
     for (host, recipient, authority) in stages.flat_map(Stage::imports) {

@@ -53,7 +53,8 @@ impl ManagedCluster {
 
     /// The problem of a removed host that the cluster still manages.
     fn interrupted_removal(&self, host: &HostName, view: &HostView) -> Option<Problem> {
-        let (cluster, node) = (&self.cluster.as_ref()?.name, &view.hostname);
+        let cluster = &self.cluster.as_ref()?.name;
+        let node = &view.hostname;
         let is_unfinished = self.has_left_spec(host, view)
             && self.has_current_authkey(view)
             && !is_listed(&self.observed, node)

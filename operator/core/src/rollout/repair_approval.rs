@@ -45,7 +45,8 @@ fn follows_addresses(stages: &[Stage], situation: Situation<'_, NoSpec>) -> bool
         situation.observed.file_in_force().and_then(|file| Config::parse(file.text.as_ref()?).ok());
     let after = stages.last().and_then(|stage| Config::parse(&stage.config.text).ok());
     let (Some(before), Some(after)) = (before, after) else { return false };
-    let (before, after) = (addresses_by_link(&before), addresses_by_link(&after));
+    let before = addresses_by_link(&before);
+    let after = addresses_by_link(&after);
     let only_reloads =
         stages.iter().all(|stage| matches!(stage.change_kind(), Kind::Reload | Kind::Ha));
     let adds_link = after.keys().any(|link| !before.contains_key(link));

@@ -51,8 +51,10 @@ fn after_failures(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Option<D
     if failures.is_empty() && own.len() > DELAYS.len() {
         failures = own;
     }
-    let (last, times) = (failures.first()?, failures.len());
-    let (change, error) = (last.name.clone(), last.message.clone());
+    let last = failures.first()?;
+    let times = failures.len();
+    let change = last.name.clone();
+    let error = last.message.clone();
     let stalled = |reason| Some(Delay { status: Status::Stalled(reason), remaining: None });
     if last.outcome == Some(Outcome::Failed) {
         return stalled(StallReason::Failed { change, error });

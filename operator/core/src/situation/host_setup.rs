@@ -90,7 +90,8 @@ impl HostSetup {
     /// The management address that the spec wants. `None` if it names none, or none can be derived.
     pub(crate) fn management_address(&self, host: &HostName, view: &HostView) -> Option<IpAddr> {
         self.management.addresses.get(host).copied().or_else(|| {
-            let (network, now) = (self.management.network?, self.name_address(host, view)?);
+            let network = self.management.network?;
+            let now = self.name_address(host, view)?;
             let mut known = [now.addr()].into_iter().chain(self.moving(host).iter().copied());
             known.find(|ip| network.contains(ip)).or_else(|| with_host_part(network, now))
         })

@@ -38,10 +38,11 @@ impl<'a> Situation<'a> {
 
     fn moves_of(self, host: &HostName) -> Option<Vec<AddressMove>> {
         let view = self.observed.hosts.get(host).filter(|view| !view.is_empty())?;
-        let (to, now) = (self.setup.moving_to(host, view)?, self.setup.name_address(host, view)?);
+        let to = self.setup.moving_to(host, view)?;
+        let now = self.setup.name_address(host, view)?;
         let network = self.setup.management.network.unwrap_or(now);
-        let (node, to) =
-            (view.hostname.parse::<NodeName>().ok()?, IpNet::new(to, network.prefix_len()).ok()?);
+        let node = view.hostname.parse::<NodeName>().ok()?;
+        let to = IpNet::new(to, network.prefix_len()).ok()?;
         let is_former = |net: &&IpNet| {
             net.addr() != to.addr()
                 && (**net == now || self.setup.moving(host).contains(&net.addr()))

@@ -125,7 +125,8 @@ impl Problem {
     /// A problem with the usual severity of its code.
     #[must_use]
     pub fn new(code: Code, subject: Subject, headline: impl Into<String>) -> Self {
-        let (severity, headline) = (code.severity(), headline.into());
+        let severity = code.severity();
+        let headline = headline.into();
         let (evidence, next, steps, timeline, is_tentative, stops_node) = Default::default();
         Self {
             code,

@@ -71,7 +71,8 @@ impl<'a, Spec: Copy> Situation<'a, Spec> {
         let (host, Rename { from, to }) = self.setup.renames.get_key_value(host)?;
         let view = self.observed.hosts.get(host)?;
         let lists = |name: &NodeName| !view.is_empty() && is_listed(self.observed, name.as_str());
-        let (lists_new, lists_old) = (lists(to), lists(from));
+        let lists_new = lists(to);
+        let lists_old = lists(from);
         // Another member may have taken the old name since.
         let listed = if lists_old && !lists_new { from } else { to };
         let progress = if view.hostname == from.as_str() {

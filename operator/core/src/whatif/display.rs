@@ -42,7 +42,9 @@ impl Outcome {
     /// Describes the nodes without quorum, grouped by whether HA resets them.
     fn losers(&self, ha: &Ha) -> Vec<String> {
         let members = self.parts.iter().flat_map(|part| &part.members);
-        let (mut still, mut reset, mut perhaps) = (Vec::new(), Vec::new(), Vec::new());
+        let mut still = Vec::new();
+        let mut reset = Vec::new();
+        let mut perhaps = Vec::new();
         for Member { id, name, .. } in members.filter(|member| !member.quorate) {
             let into = match ha.get(id) {
                 Some(HaState::Active) => &mut reset,

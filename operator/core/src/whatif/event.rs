@@ -219,7 +219,9 @@ fn link_of(model: &VoteModel, text: &str) -> Result<LinkNumber, Misasked> {
 }
 
 fn parts(model: &VoteModel, event: &Event, text: &str) -> Result<Vec<Side>, Misasked> {
-    let (mut sides, mut seen, mut witness) = (Vec::new(), BTreeSet::new(), None);
+    let mut sides = Vec::new();
+    let mut seen = BTreeSet::new();
+    let mut witness = None;
     for (at, part) in text.split('/').enumerate() {
         let mut members = BTreeSet::new();
         for name in part.split(',').map(str::trim).filter(|name| !name.is_empty()) {

@@ -69,7 +69,9 @@ impl VoteModel {
         }
         let overview = Overview::of(document);
         if let Some(Row { key, value, line, .. }) = overview.unreadable.first() {
-            let (key, value, line) = (key.clone(), value.clone(), line.unwrap_or_default());
+            let key = key.clone();
+            let value = value.clone();
+            let line = line.unwrap_or_default();
             return Err(Unclear::NoNumber { line, key, value });
         }
         let model = Self::read(&overview, &findings)?;

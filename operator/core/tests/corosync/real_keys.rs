@@ -42,7 +42,8 @@ fn file(sandbox: &Sandbox, section: &Section, key: &Key, value: &str) -> String 
 
 /// Returns values that corosync should accept, and values that it should reject.
 fn numbers(key: &Key, number: &Number) -> (Vec<i128>, Vec<i128>) {
-    let (least, most) = (number.accepted.least, number.accepted.most);
+    let least = number.accepted.least;
+    let most = number.accepted.most;
     let width = number.width.bounds();
     // -1 parses as the largest 64-bit number, and anything larger aborts; see `keys::tests`.
     let below = (number.width != Width::U64 && least > i128::MIN).then_some(least - 1);

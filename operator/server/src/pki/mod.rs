@@ -216,7 +216,8 @@ impl Pki {
         user: &str,
         now: Timestamp,
     ) -> Result<Value, PkiError> {
-        let (key, issuer) = (KeyPair::generate()?, self.issuer(Authority::Kubernetes, now)?);
+        let key = KeyPair::generate()?;
+        let issuer = self.issuer(Authority::Kubernetes, now)?;
         let certificate = profile::administrator(user, now).signed_by(&key, &issuer)?.pem();
         let authority = self.read("ca.crt")?;
         Ok(kubeconfig::with_certificate(url, &authority, &certificate, &key.serialize_pem()))

@@ -124,7 +124,8 @@ fn leaf(name: &str, purposes: Vec<ExtendedKeyUsagePurpose>, now: Timestamp) -> C
 fn base(name: &str, now: Timestamp, days: i32) -> CertificateParams {
     let midnight = |time: Timestamp| {
         let date = TimeZone::UTC.to_datetime(time).date();
-        let (month, day) = (date.month().unsigned_abs(), date.day().unsigned_abs());
+        let month = date.month().unsigned_abs();
+        let day = date.day().unsigned_abs();
         rcgen::date_time_ymd(date.year().into(), month, day)
     };
     let mut params = CertificateParams::default();

@@ -45,7 +45,8 @@ fn agent_trusts(authority: &str, certificate: &str, name: &str, now: Timestamp) 
 #[test]
 fn the_certificate_is_valid_for_the_configured_addresses_only() {
     let (_directory, pki) = issued();
-    let (authority, served) = (pki.read("ca.crt").unwrap(), pki.read("apiserver.crt").unwrap());
+    let authority = pki.read("ca.crt").unwrap();
+    let served = pki.read("apiserver.crt").unwrap();
     for name in ["192.0.2.1", "a.example", "2001:db8::1", "127.0.0.1"] {
         assert!(agent_trusts(&authority, &served, name, day(0)), "{name}");
     }
@@ -99,8 +100,10 @@ fn a_lost_or_damaged_key_is_not_replaced() {
 
 #[test]
 fn an_imported_identity_is_kept() {
-    let ((_old, old), new) = (issued(), TempDir::new().unwrap());
-    let (identity, new) = (old.identity().unwrap(), Pki::at(new.path()));
+    let (_old, old) = issued();
+    let new = TempDir::new().unwrap();
+    let identity = old.identity().unwrap();
+    let new = Pki::at(new.path());
     assert!(identity.is_valid());
     new.import(&identity).unwrap();
     new.issue(&config(), day(1)).unwrap();
@@ -119,8 +122,8 @@ fn after_expiry() -> Timestamp {
 fn assert_renewal_keeps(identity: &Identity, pki: &Pki, config: &Config, now: Timestamp) {
     pki.issue(config, now).unwrap();
     assert!(!pki.needs_renewal(now));
-    let (served, address) =
-        (pki.read("apiserver.crt").unwrap(), config.current_address().to_string());
+    let served = pki.read("apiserver.crt").unwrap();
+    let address = config.current_address().to_string();
     assert!(agent_trusts(&identity.ca_certificate, &served, &address, now));
     assert_eq!(pki.identity().unwrap().service_account_key, identity.service_account_key);
 }

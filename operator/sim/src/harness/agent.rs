@@ -194,7 +194,8 @@ async fn listen(
     updates: mpsc::UnboundedSender<ApiUpdate>,
 ) {
     let notifier = shared.with(|world| world.api.notifier(Watch::Host(name.clone())));
-    let (mut host_known, mut changes_known): (_, Option<Changes>) = (None, None);
+    let mut host_known = None;
+    let mut changes_known: Option<Changes> = None;
     loop {
         let (wait, arrives) = shared.with(|world| draw_request(world, at));
         tokio::time::sleep(Duration::from_millis(wait)).await;

@@ -76,7 +76,8 @@ async fn run(shared: Shared, at: usize, pid: u64) {
 
 /// Repeats the boot check on a running host, at the agent's request.
 pub async fn ask_again(shared: Shared, port: Port, at: usize) -> Result<(), String> {
-    let (world, port) = (shared.clone(), port.for_boot_check());
+    let world = shared.clone();
+    let port = port.for_boot_check();
     let pass = boot_check::pass(&port.host(), &port, |peers| ask_peers(world, at, peers)).await;
     let outcome = pass.map_err(|error| format!("{error:#}"))?;
     shared.with(|world| world.note("gate", at, || outcome));
@@ -147,7 +148,8 @@ impl World {
     /// Returns the peer's answer over SSH. The peer's name must match its host key, and it must
     /// accept the caller's key.
     fn answers(&mut self, at: usize, peer: &Peer, address: &str) -> Option<Said> {
-        let (name, other) = (self.hosts[at].name.clone(), self.at_address(at, address)?);
+        let name = self.hosts[at].name.clone();
+        let other = self.at_address(at, address)?;
         let host = &self.hosts[other];
         let lets_in = host.hostname == peer.name.as_str() && host.db.answers(&name);
         if host.mode == Mode::Down || !lets_in {
@@ -189,7 +191,8 @@ impl World {
         else {
             return;
         };
-        let (theirs, mine) = (self.parse(first), self.parse(own));
+        let theirs = self.parse(first);
+        let mine = self.parse(own);
         let (Some(config), Some(before)) = (theirs.config(), mine.config()) else { return };
         let host = &self.hosts[at];
         let me = before.nodes.iter().find(|node| host.is_node(node.name.as_str()));

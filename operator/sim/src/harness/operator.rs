@@ -99,7 +99,8 @@ fn start(shared: &Shared, index: usize) {
     let world = shared.clone();
     let time = Box::new(move || world.with(|world| world.time()));
     let context = Context::new(client, leadership.clone(), reporter, time, stores, beats, clusters);
-    let (of_clusters, of_hosts) = (context.clone(), context.clone());
+    let of_clusters = context.clone();
+    let of_hosts = context.clone();
     let reconcile_cluster = move |key| cluster_controller::reconcile(key, of_clusters.clone());
     let reconcile_host = move |key| host_controller::pass(key, of_hosts.clone());
     let tasks = [

@@ -42,7 +42,8 @@ impl World {
     pub fn check_health(&mut self) {
         self.checks.health.was_cut_off |= self.hosts.iter().any(|host| host.api_cut);
         self.checks.health.was_left_stopped |= self.waits_for_ha_with_a_stopped_member();
-        let (now, problems) = (self.now(), self.listed_faults());
+        let now = self.now();
+        let problems = self.listed_faults();
         if let Some(problem) = problems.first().filter(|_| self.has_had_no_fault()) {
             return self.broken(format!("a false alarm: {}", problem["headline"]));
         }

@@ -114,12 +114,14 @@ impl World {
     /// Records the nodes that a configuration removes or adds again. Called before an agent writes
     /// it to /etc/pve or to a disk.
     pub(crate) fn watch_tombstones(&mut self, bytes: &[u8]) {
-        let (gone, now) = (self.stages.removed_nodes(Digest::of(bytes)), self.now());
+        let gone = self.stages.removed_nodes(Digest::of(bytes));
+        let now = self.now();
         self.checks.removed_as_dead.extend(gone.iter().filter(|g| g.dead).map(|gone| gone.at));
         self.checks.tombstones.extend(gone.iter().map(|gone| ((gone.at, gone.id), now)));
         let parsed = self.parse(bytes);
         let Some(config) = parsed.config() else { return };
-        let (hosts, tombstones) = (&self.hosts, &mut self.checks.tombstones);
+        let hosts = &self.hosts;
+        let tombstones = &mut self.checks.tombstones;
         tombstones.retain(|(at, id), _| {
             config.node(*id).is_none_or(|node| node.name.as_str() != hosts[*at].name)
         });

@@ -406,7 +406,8 @@ impl World {
             return Err("verified although corosync is not running".to_owned());
         };
         if daemon.version() != stage.version {
-            let (runs, version) = (daemon.version(), stage.version);
+            let runs = daemon.version();
+            let version = stage.version;
             return Err(format!("verified although corosync runs version {runs}, not {version}"));
         }
         for link in &stage.links {

@@ -52,7 +52,8 @@ impl World {
     /// Compares the status with the cluster. Called once per second.
     pub fn check_status(&mut self) {
         let now = self.now();
-        let (claims, leader) = (self.false_claims(), self.leader());
+        let claims = self.false_claims();
+        let leader = self.leader();
         let is_prompt = self.can_report_promptly();
         let restored_at = self.checks.restored_at.unwrap_or(0);
         let check = &mut self.checks.status;

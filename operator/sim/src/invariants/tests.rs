@@ -199,7 +199,8 @@ fn fail_during_join(members: usize, fail: fn(&mut World, usize), then: fn(&mut W
         shared.with(|world| {
             let log = world.trace.log();
             let is_loss = |line: &&String| line.contains(" 1 quorate false");
-            let (loss, broken) = (log.iter().find(is_loss), &world.checks.broken);
+            let loss = log.iter().find(is_loss);
+            let broken = &world.checks.broken;
             assert_eq!((loss, broken), (None, &None), "{}", log.join("\n"));
             assert!(world.counts.contains_key("guest imported"));
         });

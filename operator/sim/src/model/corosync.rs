@@ -208,7 +208,8 @@ impl World {
         if let Some(key) = key {
             daemon.key = key;
         }
-        let (id, members) = (daemon.id, daemon.members.clone());
+        let id = daemon.id;
+        let members = daemon.members.clone();
         let version = parsed.version;
         self.note("runs", at, || version.to_string());
         if was_lowered {

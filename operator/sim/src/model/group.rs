@@ -56,7 +56,8 @@ impl World {
     fn order(&mut self, at: usize, item: &Item) {
         let number = self.next_number();
         let Some(daemon) = &self.hosts[at].daemon else { return };
-        let (ring, members) = (daemon.ring, daemon.members.clone());
+        let ring = daemon.ring;
+        let members = daemon.members.clone();
         for member in members {
             let here = self.hosts[member].daemon.as_mut().filter(|daemon| daemon.ring == ring);
             if let Some(daemon) = here {

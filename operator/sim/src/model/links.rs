@@ -138,7 +138,8 @@ impl World {
 
     /// The links between two hosts.
     pub fn between(&self, a: usize, b: usize) -> impl Iterator<Item = &Link> {
-        let (low, high) = (a.min(b), a.max(b));
+        let low = a.min(b);
+        let high = a.max(b);
         self.links.range((low, high, 0)..=(low, high, u8::MAX)).map(|(_, link)| link)
     }
 

@@ -161,7 +161,8 @@ impl World {
         self.notify(at);
         // This host may have brought writes that the others missed while their pmxcfs was down.
         for other in cluster_members {
-            let (host, db) = (&self.hosts[other], &self.hosts[at].db);
+            let host = &self.hosts[other];
+            let db = &self.hosts[at].db;
             let has_lost_tie =
                 host.db.version == db.version && host.db.guests != db.guests && other > at;
             if host.synchronised == ring
@@ -269,7 +270,8 @@ impl World {
         if self.is_locked(at) {
             return Ok(None);
         }
-        let (now, inode) = (self.now(), self.next_number());
+        let now = self.now();
+        let inode = self.next_number();
         self.set_lock(at, Some(Lock { holder: at, inode, renewed: now }));
         Ok(Some(inode))
     }
@@ -345,7 +347,8 @@ impl World {
         let replicas = self.replicas(at);
         let databases = replicas.iter().map(|other| &self.hosts[*other].db);
         let Some(newest) = databases.max_by_key(|db| db.version) else { return };
-        let (version, conf) = (newest.version, newest.conf.clone());
+        let version = newest.version;
+        let conf = newest.conf.clone();
         for other in replicas {
             if self.hosts[other].behind > 0 {
                 self.arrive(other, version, conf.clone());
@@ -380,8 +383,8 @@ mod tests {
     #[test]
     fn a_delayed_write_is_not_lost_when_a_later_write_follows() {
         crate::model::runtime().block_on(async {
-            let (rates, trace) =
-                (crate::workload::faults::Rates::default(), crate::trace::Trace::new(false));
+            let rates = crate::workload::faults::Rates::default();
+            let trace = crate::trace::Trace::new(false);
             crate::model::Shared::new(0, rates, trace).with(|world| {
                 world.set_up(3, 3);
                 world.hosts[2].lags = true;

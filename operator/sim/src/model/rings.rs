@@ -125,7 +125,8 @@ impl World {
 
     fn form_ring(&mut self, part: &[usize]) {
         self.rings += 4;
-        let (ring, members) = (self.rings, part.iter().copied().collect::<BTreeSet<_>>());
+        let ring = self.rings;
+        let members = part.iter().copied().collect::<BTreeSet<_>>();
         let again = self.lose_undelivered(part);
         let versions: BTreeMap<NodeId, u64> = part
             .iter()
@@ -180,7 +181,9 @@ impl World {
         for at in part {
             let Some(daemon) = &mut self.hosts[*at].daemon else { continue };
             let first = !std::mem::replace(&mut daemon.joined, true);
-            let (at, own, ring) = (*at, daemon.version(), daemon.ring);
+            let at = *at;
+            let own = daemon.version();
+            let ring = daemon.ring;
             if first && own != 0 && own < highest {
                 outdated.push(at);
                 self.later(200, move |world| {

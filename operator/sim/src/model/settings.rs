@@ -39,7 +39,9 @@ impl Host {
         let texts = [INTERFACES, OWN_INTERFACES]
             .into_iter()
             .filter_map(|path| self.settings.files.get(path));
-        let (mut interface, mut addresses, mut gateway) = ("", Vec::new(), None);
+        let mut interface = "";
+        let mut addresses = Vec::new();
+        let mut gateway = None;
         for line in texts.flat_map(|text| text.lines()) {
             match line.split([' ', '\t', '/']).filter(|it| !it.is_empty()).collect::<Vec<_>>()[..] {
                 ["iface", name, ..] => interface = name,

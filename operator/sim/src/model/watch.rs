@@ -79,7 +79,8 @@ impl World {
         let Some(object) = self.api.get(Kind::Host, name) else { return };
         let applied = &object.value["status"]["applied"];
         let number = |key: &str| applied[key].as_i64().unwrap_or(0);
-        let (change, stage) = (number("change"), i32::try_from(number("stage")).unwrap_or(0));
+        let change = number("change");
+        let stage = i32::try_from(number("stage")).unwrap_or(0);
         let confirmed = match applied["result"].as_str() {
             Some("Confirmed") => Some(true),
             Some("RolledBack" | "Refused" | "Failed") => Some(false),

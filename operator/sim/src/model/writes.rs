@@ -76,7 +76,8 @@ impl World {
         for (a, b) in self.lost_pairs(&members, new) {
             self.renew_path_failures(a, b, began);
             if !self.explains_missing_link(a, b) {
-                let (a, b) = (a + 1, b + 1);
+                let a = a + 1;
+                let b = b + 1;
                 return self.broken(format!(
                     "a stage removes the last connected link between n{a} and n{b}"
                 ));

@@ -180,7 +180,8 @@ async fn run_without(shared: &Shared, scenario: Scenario, absent: &[usize]) {
 async fn come_back(shared: &Shared, scenario: Scenario, absent: &[usize]) {
     let (first, permanently) = shared.with(|world| {
         let are_dead = absent.iter().all(|at| world.is_permanently_dead(*at));
-        let (first, may_stay_off) = (world.rng.chance(200), scenario != Scenario::Away && are_dead);
+        let first = world.rng.chance(200);
+        let may_stay_off = scenario != Scenario::Away && are_dead;
         // With HA, the removal needs minutes for the recovery of the guests.
         let is_slow = world.features.has(Feature::Ha) && world.feature_rng.chance(500);
         (first, may_stay_off && (world.rng.chance(250) || is_slow))
@@ -327,7 +328,8 @@ impl World {
             self.hosts[at].dead_until = before.until.unwrap_or(now).min(now);
         }
         self.hosts[at].declaration = dead.map(|dead| Declaration { dead, until });
-        let (name, body) = (self.hosts[at].name.clone(), self.host_object(at));
+        let name = self.hosts[at].name.clone();
+        let body = self.host_object(at);
         let key = (Kind::Host, name.as_str());
         let declaration = self.api.apply(Write { key, manager: "user", status: false, body });
         debug_assert!(declaration.is_ok(), "every PveHost exists from the start");
@@ -392,7 +394,8 @@ impl World {
     pub fn approve(&mut self, risk: &str) -> bool {
         let Some(name) = self.open(risk, false) else { return false };
         self.note("a person approves", 0, || name.clone());
-        let (key, body) = ((Kind::Change, name.as_str()), json!({"spec": {"approved": true}}));
+        let key = (Kind::Change, name.as_str());
+        let body = json!({"spec": {"approved": true}});
         self.api.apply(Write { key, manager: "user", status: false, body }).is_ok()
     }
 

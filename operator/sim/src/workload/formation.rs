@@ -29,7 +29,8 @@ impl World {
         self.apply_spec(desired);
         self.rates = rates;
         if rates.hosts > 0 {
-            let (wait, attempts) = (self.feature_rng.below(8_000), self.feature_rng.between(1, 4));
+            let wait = self.feature_rng.below(8_000);
+            let attempts = self.feature_rng.between(1, 4);
             self.later(wait, Self::keep_history);
             self.strike_formation(nodes, attempts);
         }
@@ -104,7 +105,8 @@ impl World {
     pub(crate) fn check_database_winner(&mut self, at: usize, winner: usize) {
         let [own, other] = [at, winner].map(|at| &self.hosts[at].db.node_directories);
         if !own.is_subset(other) {
-            let (at, winner) = (at + 1, winner + 1);
+            let at = at + 1;
+            let winner = winner + 1;
             self.broken(format!("the empty database of n{winner} replaces the one of n{at}"));
         }
     }

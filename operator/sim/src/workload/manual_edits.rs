@@ -116,7 +116,8 @@ impl World {
             let Some(disk) = host.disk.get(&DiskFile::Conf).filter(|_| listed && is_up) else {
                 continue;
             };
-            let (edited, stopped) = (disk != &conf && host.edited, host.daemon.is_none());
+            let edited = disk != &conf && host.edited;
+            let stopped = host.daemon.is_none();
             let lost = host.runs_without_itself();
             if !edited && !stopped && !lost && host.mode != Mode::Down {
                 continue;

@@ -115,10 +115,8 @@ pub(super) async fn approve_under_faults(shared: &Shared, members: &[usize]) {
             let waits = world.ready_summary().contains("WaitingForApproval");
             world.approve_waiting_change();
             if waits && std::mem::take(&mut cuts_power) {
-                let (at, wait) = (
-                    members[world.feature_rng.index(members.len())],
-                    world.feature_rng.below(6_000),
-                );
+                let at = members[world.feature_rng.index(members.len())];
+                let wait = world.feature_rng.below(6_000);
                 world.record("power cut during a repair", at);
                 world.later(wait, move |world| world.power_cut(at));
             }
@@ -207,7 +205,8 @@ impl World {
         }
         self.settle();
         self.detached = Some(at);
-        let (name, body) = (self.hosts[at].name.clone(), self.host_object(at));
+        let name = self.hosts[at].name.clone();
+        let body = self.host_object(at);
         let _refused = self.api.apply(Write {
             key: (Kind::Host, &name),
             manager: "user",

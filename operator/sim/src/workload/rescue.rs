@@ -127,7 +127,8 @@ impl World {
             let at = members[self.feature_rng.index(members.len())];
             // The checks and the writes follow the approval within a moment.
             let within = if self.feature_rng.chance(500) { 400 } else { RESCUE_MS };
-            let (wait, kind) = (self.feature_rng.below(within), self.feature_rng.below(6));
+            let wait = self.feature_rng.below(within);
+            let kind = self.feature_rng.below(6);
             let peers = members.clone();
             self.later(wait, move |world| world.rescue_fault(kind, at, network, &peers));
         }
@@ -154,7 +155,8 @@ impl World {
         self.record("corosync restarted during a rescue", at);
         self.disturb("corosync killed", at);
         self.kill_corosync(at);
-        let (boot, wait) = (self.hosts[at].boot, self.feature_rng.between(300, 900));
+        let boot = self.hosts[at].boot;
+        let wait = self.feature_rng.between(300, 900);
         self.later(wait, move |world| {
             if world.hosts[at].up && world.hosts[at].boot == boot {
                 let _refused = world.start_corosync(at);

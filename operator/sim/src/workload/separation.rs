@@ -76,7 +76,8 @@ impl World {
         for at in 0..self.hosts.len() {
             if self.has_shared_storage && !self.hosts[at].may_share && self.rng.chance(500) {
                 self.hosts[at].may_share = true;
-                let (name, body) = (self.hosts[at].name.clone(), self.host_object(at));
+                let name = self.hosts[at].name.clone();
+                let body = self.host_object(at);
                 let key = (Kind::Host, name.as_str());
                 let _refused = self.api.apply(Write { key, manager: "user", status: false, body });
             }
@@ -125,7 +126,8 @@ impl World {
     /// administrator must have allowed a shared storage, unless this is the last node. A node that is
     /// cut off cannot wait for its removal. It needs an approval for that, and HA must not manage its guests.
     pub(crate) fn watch_separation(&mut self, at: usize) {
-        let (name, may_share) = (self.hosts[at].name.clone(), self.hosts[at].may_share);
+        let name = self.hosts[at].name.clone();
+        let may_share = self.hosts[at].may_share;
         let expects = |host: &Host| {
             let config = host.daemon.as_ref().filter(|d| d.quorate).and_then(|d| d.config());
             config.is_some_and(|config| config.nodes.iter().any(|node| node.name.as_str() == name))

@@ -74,7 +74,8 @@ impl SpecOptions {
             }
             if let Some(at) = self.renamed.filter(|at| node["name"] == format!("n{}", at + 1)) {
                 node["hostRef"] = json!({"name": node["name"]});
-                let (old, new) = (node["name"].take(), json!(format!("r{}", at + 1)));
+                let old = node["name"].take();
+                let new = json!(format!("r{}", at + 1));
                 (node["previousName"], node["name"]) =
                     if self.takes_rename_back { (new, old) } else { (old, new) };
             }

@@ -163,11 +163,13 @@ fn restores(now: &Value, before: &Value) -> bool {
 
 #[test]
 fn no_sequence_stalls_the_cluster_and_undo_always_restores_the_spec() {
-    let (mut undone, mut refused) = (0, 0);
+    let mut undone = 0;
+    let mut refused = 0;
     for seed in 0..SEEDS {
         Cluster::play(seed, async |cluster| {
-            let (mut rng, mut earlier, mut log) =
-                (fastrand::Rng::with_seed(seed), Vec::new(), Vec::new());
+            let mut rng = fastrand::Rng::with_seed(seed);
+            let mut earlier = Vec::new();
+            let mut log = Vec::new();
             for _ in 0..STEPS {
                 let line = match (rng.u8(..10), log.last()) {
                     (..3, _) if !earlier.is_empty() => "undo",
@@ -181,7 +183,8 @@ fn no_sequence_stalls_the_cluster_and_undo_always_restores_the_spec() {
                     .run_for(line, if is_interrupted { rng.u64(..3_000) } else { 600_000 })
                     .await;
                 if line == "undo" {
-                    let (now, wanted) = (cluster.spec(), earlier.pop().unwrap());
+                    let now = cluster.spec();
+                    let wanted = earlier.pop().unwrap();
                     assert!(restores(&now, &wanted), "seed {seed}: {log:?}\n{now}\n{wanted}");
                     undone += 1;
                 } else if cluster.spec() != before {
@@ -232,8 +235,10 @@ fn undo_of_the_migration_network_removes_its_line() {
 #[test]
 fn undo_takes_back_what_another_tool_has_patched_and_the_cluster_has_not_reached() {
     Cluster::play(1, async |cluster| {
-        let (good, conf) = (cluster.spec(), cluster.conf());
-        let (mut blocked, mut waiting) = (good.clone(), good.clone());
+        let good = cluster.spec();
+        let conf = cluster.conf();
+        let mut blocked = good.clone();
+        let mut waiting = good.clone();
         let link = json!({"number": 5, "network": "10.0.20.0/24"});
         blocked["links"].as_array_mut().unwrap().push(link);
         waiting["totem"]["keyGeneration"] = json!(1);

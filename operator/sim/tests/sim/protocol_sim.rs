@@ -91,7 +91,8 @@ fn every_seed_finishes_without_a_violation() {
 #[test]
 fn a_seed_repeats_exactly() {
     for seed in 0..20 {
-        let (one, other) = (simulate(seed, true), simulate(seed, true));
+        let one = simulate(seed, true);
+        let other = simulate(seed, true);
         assert!(one.trace.len() > 20);
         assert_eq!(one.trace, other.trace);
     }

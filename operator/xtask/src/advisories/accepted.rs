@@ -35,7 +35,8 @@ impl Accepted {
                 let text = entry[name].as_str().filter(|text| !text.trim().is_empty());
                 text.map(str::to_owned).with_context(|| format!("{id} has no `{name}`; add it"))
             };
-            let (reason, expires) = (field("reason")?, field("expires")?);
+            let reason = field("reason")?;
+            let expires = field("expires")?;
             ensure!(is_date(&expires), "{id} expires on `{expires}`; write a date as YYYY-MM-DD");
             let unusable_fix = field("unusableFix").ok();
             entries.insert(id, Entry { reason, expires, unusable_fix });

@@ -197,7 +197,8 @@ fn copy_tree(from: &Path, to: &Path) -> Result<()> {
         if name == "target" || name == ".git" || entry.file_type()?.is_symlink() {
             continue;
         }
-        let (from, to) = (entry.path(), to.join(&name));
+        let from = entry.path();
+        let to = to.join(&name);
         if entry.file_type()?.is_dir() {
             copy_tree(&from, &to)?;
         } else {

@@ -54,7 +54,8 @@ impl Package {
 
     /// The path of the built package.
     pub fn path(self) -> PathBuf {
-        let (name, version) = (self.name(), env!("CARGO_PKG_VERSION"));
+        let name = self.name();
+        let version = env!("CARGO_PKG_VERSION");
         cargo::target().join(format!("debian/{name}_{version}_{}.deb", architecture()))
     }
 }

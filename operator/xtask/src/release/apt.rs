@@ -19,14 +19,18 @@ pub fn write(packages: &[PathBuf], directory: &Path) -> Result<()> {
         let name = package.file_name().context("a package has no file name")?;
         copy(package, &directory.join(name))?;
         index += &command::run(Command::new("dpkg-deb").arg("--field").arg(package))?;
-        let (name, size, sum) = (name.display(), package.metadata()?.len(), sha256(package)?);
+        let name = name.display();
+        let size = package.metadata()?.len();
+        let sum = sha256(package)?;
         index += &format!("Filename: {name}\nSize: {size}\nSHA256: {sum}\n\n");
     }
     let index_file = directory.join("Packages");
     fs::write(&index_file, &index)?;
 
     let date = command::run(Command::new("date").args(["--utc", "--rfc-email"]))?;
-    let (date, sum, size) = (date.trim(), sha256(&index_file)?, index.len());
+    let date = date.trim();
+    let sum = sha256(&index_file)?;
+    let size = index.len();
     let release =
         format!("Origin: pvecm-operator\nDate: {date}\nSHA256:\n {sum} {size} Packages\n");
     Ok(fs::write(directory.join("Release"), release)?)

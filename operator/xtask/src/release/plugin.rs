@@ -123,7 +123,8 @@ pub(super) fn copy_other_platforms(from: &Path, host: &str, to: &Path) -> Result
 
 /// Writes the manifest for the archives in the directory.
 pub(super) fn write_krew_manifest(repository: &Repository, directory: &Path) -> Result<()> {
-    let (url, tag) = (repository.url(), tag());
+    let url = repository.url();
+    let tag = tag();
     let mut platforms = Vec::new();
     for platform in PLATFORMS {
         let name = platform.archive();
@@ -172,8 +173,10 @@ mod tests {
 
     #[test]
     fn the_krew_manifest_names_each_archive_with_its_checksum() {
-        let (others, release) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let (others, release) = (others.path(), release.path());
+        let others = tempfile::tempdir().unwrap();
+        let release = tempfile::tempdir().unwrap();
+        let others = others.path();
+        let release = release.path();
         pack_for(&PLATFORMS[1..], others);
         copy_other_platforms(others, HOST, release).unwrap();
         pack_for(&[Platform::of_target(HOST).unwrap()], release);
@@ -196,7 +199,8 @@ mod tests {
 
     #[test]
     fn a_missing_archive_is_named_with_the_command_that_builds_it() {
-        let (others, release) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let others = tempfile::tempdir().unwrap();
+        let release = tempfile::tempdir().unwrap();
         pack_for(&PLATFORMS[1..3], others.path());
         let error = copy_other_platforms(others.path(), HOST, release.path()).unwrap_err();
         assert!(error.to_string().contains("`cargo xtask plugin aarch64-apple-darwin`"), "{error}");

@@ -63,7 +63,8 @@ impl ModuleTree {
                 continue;
             }
             let name = child.ident.to_string();
-            let (path, directory) = (joined(path, &name), directory.join(&name));
+            let path = joined(path, &name);
+            let directory = directory.join(&name);
             match &child.content {
                 Some((_, items)) => self.add(&path, items, &directory)?,
                 None => self.add(&path, &parse(&file_of(&directory))?, &directory)?,
@@ -109,7 +110,8 @@ impl ModuleTree {
 
     /// A function may share its name with a module. Only the last segment of a path can mean it.
     fn look_up(&self, at: &Segments, name: &str, is_last: bool, depth: u8) -> Option<Target> {
-        let (module, depth) = (self.0.get(at)?, depth.checked_sub(1)?);
+        let module = self.0.get(at)?;
+        let depth = depth.checked_sub(1)?;
         let child = Some(joined(at, name)).filter(|child| self.0.contains_key(child));
         if !is_last && child.is_some() {
             return child.map(Target::Module);

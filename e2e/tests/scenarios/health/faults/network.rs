@@ -132,7 +132,8 @@ fn flap(lab: &Lab) -> Result<()> {
     // n1 inspects its interfaces only after the link has returned, and reports the result later.
     wait_until(SLOW, "the last outage to end", || {
         let read = |object| get(lab, object).map_err(|error| error.to_string());
-        let (host, clusters) = (read(&["pvehost", "n1"][..])?, read(&["pveclusters"][..])?);
+        let host = read(&["pvehost", "n1"][..])?;
+        let clusters = read(&["pveclusters"][..])?;
         let findings = &host["status"]["health"]["findings"];
         let open = format!("{findings} {}", clusters["items"][0]["status"]["problems"]);
         if open.contains("NoCarrier") { Err(open) } else { Ok(()) }

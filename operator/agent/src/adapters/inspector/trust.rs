@@ -11,7 +11,8 @@ use crate::adapters::pmxcfs::RealPmxcfs;
 
 /// Fails if a file cannot be read, so that it is not taken for a missing one.
 pub(super) fn read(cluster: &RealPmxcfs) -> io::Result<TrustFiles> {
-    let (root, ssh) = (cluster.root(), Path::new("/root/.ssh"));
+    let root = cluster.root();
+    let ssh = Path::new("/root/.ssh");
     let node = root.join("nodes").join(cluster.hostname());
     let shared = root.join("priv/authorized_keys");
     let mut files = TrustFiles::default();
@@ -68,10 +69,8 @@ mod tests {
 
     #[test]
     fn reads_the_first_certificate_of_a_chain() {
-        let (own, authority) = (
-            include_str!("../../base/certificate/n1.crt"),
-            include_str!("../../base/certificate/authority.crt"),
-        );
+        let own = include_str!("../../base/certificate/n1.crt");
+        let authority = include_str!("../../base/certificate/authority.crt");
         let (first, _) = first_certificate(&format!("{own}{authority}")).unwrap();
         assert_eq!(first.issuer, first_certificate(authority).unwrap().0.subject);
         assert_ne!(first.subject, first.issuer);

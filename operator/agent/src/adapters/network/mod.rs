@@ -109,7 +109,8 @@ struct Meter {
 
 impl Meter {
     fn start(path: &NetworkPath<'_>) -> Result<Self, HostError> {
-        let (from, to) = (path.from, path.address);
+        let from = path.from;
+        let to = path.address;
         let route =
             netlink::route(from, to).map_err(|source| HostError::NoRoute { from, source })?;
         let probes = probes(from, to, &route).map_err(|error| {

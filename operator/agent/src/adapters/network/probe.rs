@@ -196,8 +196,10 @@ impl Probe {
     pub fn receive(&self) -> Vec<(Reply, Instant)> {
         /// More than a socket's queue holds. The bound keeps a flood from stalling the measurement.
         const MOST: usize = 2048;
-        let (mut packet, mut control) = ([0; 128], nix::cmsg_space!(TimeSpec));
-        let (fd, mut replies) = (self.socket.as_raw_fd(), Vec::new());
+        let mut packet = [0; 128];
+        let mut control = nix::cmsg_space!(TimeSpec);
+        let fd = self.socket.as_raw_fd();
+        let mut replies = Vec::new();
         for _ in 0..MOST {
             let mut buffers = [IoSliceMut::new(&mut packet)];
             let read =
@@ -217,8 +219,10 @@ impl Probe {
 
     /// The index of the interface on which a queued reply has arrived.
     pub fn arrival(&self) -> Option<u32> {
-        let (mut packet, mut control) = ([0; 128], nix::cmsg_space!(TimeSpec, libc::in6_pktinfo));
-        let (fd, mut buffers) = (self.socket.as_raw_fd(), [IoSliceMut::new(&mut packet)]);
+        let mut packet = [0; 128];
+        let mut control = nix::cmsg_space!(TimeSpec, libc::in6_pktinfo);
+        let fd = self.socket.as_raw_fd();
+        let mut buffers = [IoSliceMut::new(&mut packet)];
         let message =
             socket::recvmsg::<()>(fd, &mut buffers, Some(&mut control), MsgFlags::empty()).ok()?;
         message.cmsgs().ok()?.find_map(|it| match it {

@@ -69,7 +69,8 @@ mod tests {
     fn a_refused_login_is_made_twice_in_ten_minutes_and_an_unanswered_one_always() {
         let directory = tempfile::tempdir().unwrap();
         let made = |node: &str, error: &str, stop: Stop| {
-            let (refusals, mut made) = (Refusals(directory.path().join(node)), Vec::new());
+            let refusals = Refusals(directory.path().join(node));
+            let mut made = Vec::new();
             for secs in (0..900).step_by(100) {
                 let outcome = refusals.limit_at(secs, || {
                     made.push(secs);

@@ -23,7 +23,8 @@ impl Tunnel {
     pub fn to(node: &str) -> Option<Self> {
         fs::create_dir_all(DIRECTORY).ok()?;
         let path = format!("{DIRECTORY}/tunnel-{}-{node}", process::id());
-        let ((sender, receiver), socket) = (mpsc::channel(), path.clone());
+        let (sender, receiver) = mpsc::channel();
+        let socket = path.clone();
         let connect = move || {
             while receiver.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 if let Ok(stream) = UnixStream::connect(&socket) {

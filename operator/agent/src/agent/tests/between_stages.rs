@@ -43,7 +43,8 @@ async fn the_host_is_inspected_after_the_last_stage_and_in_a_change_that_stalls(
 #[tokio::test(start_paused = true)]
 async fn a_message_causes_an_observation_only_outside_a_change() {
     let message = || CorosyncEvent::Message { from: node(2), bytes: b"{}".to_vec() };
-    let ((_fake, mut agent), (_sender, mut more)) = (after_stage(1), mpsc::unbounded_channel());
+    let (_fake, mut agent) = after_stage(1);
+    let (_sender, mut more) = mpsc::unbounded_channel();
     assert!(!agent.on_events(message(), &mut more).await.unwrap());
     assert!(agent.on_events(CorosyncEvent::Changed, &mut more).await.unwrap());
     agent.on_api(ApiUpdate::Changes(BTreeMap::new()));

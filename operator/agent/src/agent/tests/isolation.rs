@@ -50,7 +50,9 @@ fn member() -> Agent {
 
 #[test]
 fn extreme_values_never_stop_the_agent_and_an_unreadable_object_is_named() {
-    let (valid, mut unreadable, mut started) = (objects(), 0, 0);
+    let valid = objects();
+    let mut unreadable = 0;
+    let mut started = 0;
     for seed in extreme::seeds(200) {
         let mut objects = valid.clone();
         extreme::mutate_one(&mut objects, seed);
@@ -59,7 +61,8 @@ fn extreme_values_never_stop_the_agent_and_an_unreadable_object_is_named() {
         assert!(status.hostname.is_some(), "seed {seed}: no status");
         let is_started = agent.ledger_file.ledger().pending.is_some();
         started += u32::from(is_started);
-        let (host, change) = (decoded::<PveHost>(&objects[0]), decoded::<PveChange>(&objects[1]));
+        let host = decoded::<PveHost>(&objects[0]);
+        let change = decoded::<PveChange>(&objects[1]);
         let answers = left_for(&host, vec![&change]);
         if let Err(error) = decode::check(&host).and(decode::check(&change)) {
             assert!(!is_started && answers.is_empty(), "seed {seed}: {error}");
@@ -76,7 +79,8 @@ fn extreme_values_never_stop_the_agent_and_an_unreadable_object_is_named() {
 
 #[test]
 fn a_stage_starts_when_the_host_is_readable_again() {
-    let (mut agent, mut bad) = (member(), objects());
+    let mut agent = member();
+    let mut bad = objects();
     bad[0]["status"]["tokenExpiry"] = json!(LAST_DAY);
     receive(&mut agent, &bad);
     assert_eq!(agent.ledger_file.ledger().pending, None);

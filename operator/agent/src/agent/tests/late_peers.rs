@@ -50,7 +50,8 @@ fn a_restarted_agent_answers_a_late_peer() {
     assert_answers_late_peer(|_ledger| ());
     assert_answers_late_peer(|ledger| {
         let pending = ledger.ended.clone().unwrap();
-        let (digest, cluster_uid) = (Digest::of(b""), String::new());
+        let digest = Digest::of(b"");
+        let cluster_uid = String::new();
         let asked_by = AskedBy { cluster_uid, generation: 1 };
         let next =
             StageStart { pending, digest, asked_by, disarmed: false, all_know_last_outcome: false };
@@ -62,9 +63,11 @@ fn a_restarted_agent_answers_a_late_peer() {
 
 fn assert_answers_late_peer(meanwhile: impl FnOnce(&mut Ledger)) {
     let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
-    let (phase, remaining_ms) = (Phase::RolledBack { sentence: "late".to_owned() }, Some(0));
+    let phase = Phase::RolledBack { sentence: "late".to_owned() };
+    let remaining_ms = Some(0);
     let record = Record { phase, remaining_ms, writer: None, restored: false, stopped: false };
-    let (fake, store) = (FakeHost::member("totem {\n}\n"), Arc::new(MemoryStore::default()));
+    let fake = FakeHost::member("totem {\n}\n");
+    let store = Arc::new(MemoryStore::default());
     let stage = serde_json::from_value(json!({
         "summary": "", "risk": "Live", "course": "Write", "group": {"1": "n1", "2": "n2"},
         "joining": {}, "config": {"version": 2, "digest": Digest::of(b""), "text": ""},

@@ -33,7 +33,8 @@ fn has_spare_key(fake: &FakeHost) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn a_paused_host_keeps_its_files_also_after_an_agent_restart() {
-    let (fake, store) = (FakeHost::member(TEXT), Arc::default());
+    let fake = FakeHost::member(TEXT);
+    let store = Arc::default();
     let mut agent = with_spare_key(&fake, &store);
     agent.on_api(ApiUpdate::Changes(BTreeMap::new()));
     set_paused(&mut agent, true);
@@ -49,7 +50,8 @@ async fn a_paused_host_keeps_its_files_also_after_an_agent_restart() {
 
 #[tokio::test(start_paused = true)]
 async fn a_paused_host_restores_corosync_only_if_its_pvehost_stays_unreachable() {
-    let (fake, store) = (FakeHost::member(TEXT), Arc::default());
+    let fake = FakeHost::member(TEXT);
+    let store = Arc::default();
     set_paused(&mut start(&fake, &store), true);
     fake.world().corosync_runs = false;
     fake.world().idle = Some(Idle::Outrun { theirs: 9, mine: 1 });

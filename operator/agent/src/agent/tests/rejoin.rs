@@ -29,7 +29,8 @@ fn begin_stage(fake: &FakeHost, agent: &mut Agent, course: &str, remaining_ms: u
         "config": conf(2), "back": conf(3), "confirmTimeoutSecs": 30,
         "joining": {}, "actions": {}, "probes": [],
     }));
-    let (phase, remaining_ms) = (Phase::Going, Some(remaining_ms));
+    let phase = Phase::Going;
+    let remaining_ms = Some(remaining_ms);
     let record = Record { phase, remaining_ms, writer: None, restored: false, stopped: false };
     let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
     let pending = pending(fake, attempt, stage.unwrap(), record);

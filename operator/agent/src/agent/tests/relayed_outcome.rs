@@ -33,7 +33,8 @@ fn pending(fake: &FakeHost) -> Pending {
         "config": {"version": 8, "digest": Digest::of(TEXT.as_bytes()), "text": TEXT},
         "confirmTimeoutSecs": 30,
     });
-    let (phase, remaining_ms) = (Phase::Holds, Some(0));
+    let phase = Phase::Holds;
+    let remaining_ms = Some(0);
     let record = Record { phase, remaining_ms, writer: None, restored: false, stopped: false };
     let attempt = Attempt { change: ChangeNumber(7), stage: 3, attempt: 1 };
     super::pending(fake, attempt, serde_json::from_value(stage).unwrap(), record)
@@ -47,7 +48,9 @@ fn phase_after(relayed: PveChange) -> Phase {
 
 fn phase_of(name: &str, before: Phase, relayed: PveChange) -> Phase {
     let fake = FakeHost::member(TEXT);
-    let (expected, total, needed) = (3, 1, 2);
+    let expected = 3;
+    let total = 1;
+    let needed = 2;
     fake.world().votes = Some(Votes { expected, total, needed });
     let mut ledger_file = empty_ledger();
     let digest = change(&json!([])).spec.plan.digest();

@@ -14,7 +14,8 @@ async fn reported_after(agent: &mut Agent, seconds: u64) -> Option<String> {
 
 #[tokio::test(start_paused = true)]
 async fn reports_the_running_file_even_after_a_restart_of_the_agent() {
-    let (fake, store) = (FakeHost::member(TEXT), Arc::new(MemoryStore::default()));
+    let fake = FakeHost::member(TEXT);
+    let store = Arc::new(MemoryStore::default());
     let file = ConfFile::from(TEXT.as_bytes().to_vec());
     fake.world().cmap.extend(running_values(file.config().unwrap()));
     fake.world().cmap.insert("quorum.provider".to_owned(), "corosync_votequorum".to_owned());

@@ -68,7 +68,8 @@ fn reports_an_upgrade_without_an_agent_restart() {
 fn the_timer_notices_a_new_interface_address() {
     let fake = FakeHost::member("totem {\n  config_version: 1\n}\n");
     let mut agent = settled(&fake);
-    let (interface, cidr) = ("net0".to_owned(), "10.50.0.202/24".to_owned());
+    let interface = "net0".to_owned();
+    let cidr = "10.50.0.202/24".to_owned();
     fake.world().nics.push(InterfaceAddress { interface, cidr });
     assert!(agent.on_timer().unwrap());
 }

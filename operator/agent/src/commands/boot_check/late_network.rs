@@ -67,7 +67,8 @@ impl Sources for Surroundings {
 /// Boots n1, whose interface has carrier after so many seconds. Returns whether corosync's start is
 /// blocked, and the whole seconds that the check took.
 async fn boot(surroundings: Surroundings, carrier_after: u64) -> (bool, u64) {
-    let (fake, directory) = (FakeHost::fresh(), tempfile::tempdir().unwrap());
+    let fake = FakeHost::fresh();
+    let directory = tempfile::tempdir().unwrap();
     let disk = conf(5, &[1, 2, 3]).into_bytes();
     fake.world().disk.insert(DiskFile::Conf, disk.clone());
     if carrier_after > 0 {
@@ -79,7 +80,8 @@ async fn boot(surroundings: Surroundings, carrier_after: u64) -> (bool, u64) {
         interface.world().clear(Fault::NoCarrier);
     });
     let stored = [("n2".to_owned(), "192.0.2.2".parse().unwrap())].into();
-    let (hold, start) = (StartBlock::at(directory.path()), Instant::now());
+    let hold = StartBlock::at(directory.path());
+    let start = Instant::now();
     let ask = |peers| answers(surroundings, with_management_addresses(peers, &stored));
     pass(&fake.host(), &hold, ask).await.unwrap();
     (hold.reason(&disk).is_some(), start.elapsed().as_secs())

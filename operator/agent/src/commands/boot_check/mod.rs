@@ -221,7 +221,8 @@ mod tests {
     const OLD: &[u8] = b"totem {\n  config_version: 5\n}\n";
 
     fn on_disk() -> (FakeHost, tempfile::TempDir, StartBlock) {
-        let (fake, directory) = (FakeHost::fresh(), tempfile::tempdir().unwrap());
+        let fake = FakeHost::fresh();
+        let directory = tempfile::tempdir().unwrap();
         fake.world().disk.insert(DiskFile::Conf, OLD.to_vec());
         let block = StartBlock::at(directory.path());
         (fake, directory, block)
@@ -282,7 +283,8 @@ mod tests {
     /// The file on the disk of a host that runs version 5 without quorum, after a peer has reported
     /// version 9.
     async fn file_after_check(weight: Weight, meanwhile: fn(&FakeHost)) -> Vec<u8> {
-        let (fake, directory) = (FakeHost::member(&pair(5)), tempfile::tempdir().unwrap());
+        let fake = FakeHost::member(&pair(5));
+        let directory = tempfile::tempdir().unwrap();
         fake.world().votes = Some(Votes { expected: 2, total: 1, needed: 2 });
         let ask = |_peers| {
             meanwhile(&fake);

@@ -32,13 +32,14 @@ pub fn pack(contents: &Contents, mtime: i64) -> Result<Vec<u8>> {
 
 /// `largest` is the limit for one entry.
 pub fn unpack(reader: impl Read, largest: u64) -> Result<Contents> {
-    let (mut archive, mut contents) =
-        (tar::Archive::new(reader.take(LARGEST_ARCHIVE)), Contents::default());
+    let mut archive = tar::Archive::new(reader.take(LARGEST_ARCHIVE));
+    let mut contents = Contents::default();
     for entry in archive.entries()? {
         let mut entry = entry?;
         let path =
             String::from_utf8(entry.path_bytes().into_owned()).context("a path is not UTF-8")?;
-        let (size, mut bytes) = (entry.size(), Vec::new());
+        let size = entry.size();
+        let mut bytes = Vec::new();
         check_entry(&path, size, largest)?;
         ensure!(entry.read_to_end(&mut bytes)? as u64 == size, "it ends inside {path:?}");
         let content = match entry.header().entry_type() {

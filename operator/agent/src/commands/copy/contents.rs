@@ -39,7 +39,8 @@ impl Contents {
 
     /// Adds the files from the agent's directory `state`, the nodes' addresses and the settings.
     pub fn add_agent_files(&mut self, host: &Host, state: &Path, copy: &OutsideCopy) -> Result<()> {
-        let (own, mut addresses) = (host.machine.hostname(), host.node_files.node_addresses());
+        let own = host.machine.hostname();
+        let mut addresses = host.node_files.node_addresses();
         let saved = self.nodes(&own)?.into_iter().map(|node| format!("host-files/{node}.json"));
         for name in saved.chain(["cluster.json".to_owned()]) {
             let path = state.join(&name);

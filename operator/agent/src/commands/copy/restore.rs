@@ -25,7 +25,8 @@ use crate::ports::{Content, DiskFile, Host, InterfaceAddress};
 
 /// Refuses a host that would lose something, or would not find its guests.
 pub fn check_host(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
-    let (name, nodes) = (host.machine.hostname(), copy.nodes(cluster)?);
+    let name = host.machine.hostname();
+    let nodes = copy.nodes(cluster)?;
     ensure!(
         host.disk.read(DiskFile::Conf)?.is_none() && host.pmxcfs.read_conf()?.is_none(),
         "{name} is a member of a cluster; run the command on a new installation"

@@ -91,7 +91,8 @@ fn sheet(signer: &str, key: &Identity) -> String {
 /// Runs `copy restore --yes`, which must fail with this cause and write nothing.
 #[track_caller]
 fn assert_refused(fake: &FakeHost, bytes: &[u8], signer: &str, key: &Identity, cause: &str) {
-    let (directory, host) = (tempfile::tempdir().unwrap(), fake.host());
+    let directory = tempfile::tempdir().unwrap();
+    let host = fake.host();
     let source =
         Source { copy: directory.path().join("copy"), sheet: directory.path().join("sheet") };
     fs::write(&source.copy, bytes).unwrap();
@@ -115,9 +116,11 @@ fn encoded(author: &Author) -> Vec<u8> {
 
 #[test]
 fn a_wrong_key_and_a_foreign_or_damaged_copy_are_refused() {
-    let (key, fake) = (Identity::generate(), installed());
+    let key = Identity::generate();
+    let fake = installed();
     let own = author("n1", &key, 1);
-    let (owner, whole) = (own.signer(), encoded(&own));
+    let owner = own.signer();
+    let whole = encoded(&own);
     assert_refused(&fake, &whole, &owner, &Identity::generate(), "and the sheet has the key");
     let refused = |bytes: &[u8], cause| assert_refused(&fake, bytes, &owner, &key, cause);
     refused(&encoded(&author("lab", &Identity::generate(), 2)), "a copy of \"lab\"");
@@ -175,7 +178,8 @@ fn only_a_new_installation_with_an_old_name_is_restored() {
 
 #[test]
 fn an_old_node_that_answers_stops_the_restore() {
-    let (fake, copy) = (installed(), Site::new().copy());
+    let fake = installed();
+    let copy = Site::new().copy();
     let answer_with = |key: &str| {
         fake.world().health.host_keys.insert("192.0.2.1".parse().unwrap(), key.to_owned());
         check_old_members(&fake.host(), "n1", &copy)
@@ -187,7 +191,8 @@ fn an_old_node_that_answers_stops_the_restore() {
 
 #[test]
 fn a_restore_holds_the_guests_and_can_be_repeated_until_one_is_edited() {
-    let (host, copy) = (installed().host(), Site::new().copy());
+    let host = installed().host();
+    let copy = Site::new().copy();
     for _twice in 0..2 {
         check_host(&host, "n1", &copy).unwrap();
         write_cluster_files(&host, "n1", &copy).unwrap();
@@ -333,7 +338,8 @@ fn a_copy_of_the_first_format_is_restored() {
     let stored = |name| pvecm_compat::stored_path(pvecm_compat::COPY_RELEASES[0], name);
     let source =
         Source { copy: stored("outside-copy/copy.tar"), sheet: stored("outside-copy/sheet.txt") };
-    let (host, (manifest, copy)) = (installed().host(), source.open().unwrap());
+    let host = installed().host();
+    let (manifest, copy) = source.open().unwrap();
     let cluster = manifest.cluster;
     check_host(&host, &cluster, &copy).unwrap();
     write_cluster_files(&host, &cluster, &copy).unwrap();

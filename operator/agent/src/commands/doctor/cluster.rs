@@ -51,7 +51,8 @@ pub(super) async fn diagnose(
     facts.hold = held.as_ref();
     let trials = try_members(host, &facts);
     (facts.trials, facts.last_boot) = (trials.as_ref(), last_boot);
-    let (found, rows) = (findings(&facts), table_rows(state, trials.as_ref()));
+    let found = findings(&facts);
+    let rows = table_rows(state, trials.as_ref());
     let name = facts.node().map_or(state.hostname.as_str(), |node| node.name.as_str());
     let Ok(name) = name.to_lowercase().parse() else { return (found, rows) };
     let stored = object.and_then(|object| object.status.as_ref());

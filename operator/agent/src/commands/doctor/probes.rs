@@ -39,7 +39,8 @@ pub(super) fn answering_peers(
     else {
         return BTreeSet::new();
     };
-    let (links, mut paths) = (all_paths(state).unwrap_or_default(), Vec::new());
+    let links = all_paths(state).unwrap_or_default();
+    let mut paths = Vec::new();
     for (name, address) in &ledger.node_addresses {
         let address = address.to_string();
         let mut own = links.iter().filter(|path| path.name == *name).peekable();
@@ -136,7 +137,8 @@ mod tests {
         let fake = FakeHost::member(PAIR);
         fake.world().device = Device::voting();
         fake.world().cmap.extend([("quorum.device.net.host".to_owned(), "192.0.2.9".to_owned())]);
-        let (host, state) = (fake.host(), observe(&fake.host()));
+        let host = fake.host();
+        let state = observe(&fake.host());
         assert!(!qdevice(&host, &state).await.unwrap().unreachable);
         fake.world().device.refuses = Some([192, 0, 2, 9].into());
         assert!(qdevice(&host, &state).await.unwrap().unreachable);
@@ -147,7 +149,8 @@ mod tests {
         let fake = FakeHost::member(PAIR);
         let cidr = "10.1.0.1/24".to_owned();
         fake.world().nics = [InterfaceAddress { interface: "a".to_owned(), cidr }].into();
-        let (host, mut state) = (fake.host(), observe(&fake.host()));
+        let host = fake.host();
+        let mut state = observe(&fake.host());
         let path = all_paths(&state).unwrap().remove(0);
         state.corosync.as_mut().unwrap().links.insert((path.node, path.link), false);
         let found = || paths_with_only_arp(&host, &state, &test_all_paths(&host, &state).0);
@@ -159,7 +162,8 @@ mod tests {
 
     #[test]
     fn a_peer_that_is_silent_on_its_link_is_asked_at_its_management_address() {
-        let (fake, management) = (FakeHost::member(PAIR), [10, 0, 0, 2].into());
+        let fake = FakeHost::member(PAIR);
+        let management = [10, 0, 0, 2].into();
         let address =
             |cidr: &str| InterfaceAddress { interface: "a".to_owned(), cidr: cidr.to_owned() };
         fake.world().nics = ["10.0.0.1/24", "10.1.0.1/24"].map(address).into();
@@ -168,7 +172,8 @@ mod tests {
             Ledger { node_addresses: [("n2".to_owned(), management)].into(), ..Ledger::default() };
         let answering = |silent| {
             fake.world().silent.insert(silent);
-            let (host, state) = (fake.host(), observe(&fake.host()));
+            let host = fake.host();
+            let state = observe(&fake.host());
             answering_peers(&host, &state, &ledger, &test_all_paths(&host, &state).0)
         };
         assert_eq!(answering([10, 1, 0, 2].into()), ["n2".to_owned()].into());

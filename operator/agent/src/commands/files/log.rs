@@ -65,7 +65,8 @@ pub(super) fn print(
     limit: usize,
     format: Format,
 ) -> anyhow::Result<()> {
-    let (store, versions) = (selection.index.store, &selection.versions);
+    let store = selection.index.store;
+    let versions = &selection.versions;
     let lost: Vec<i64> =
         store.losses()?.iter().flat_map(|loss| &loss.versions).map(|it| it.id).collect();
     let (older, shown) = versions.split_at(versions.len().saturating_sub(limit));
@@ -89,8 +90,9 @@ fn print_table(out: &mut dyn Write, rows: &[Row<'_>]) -> std::io::Result<()> {
     let width = rows.iter().filter_map(|row| row.node).map(str::len).fold("NODE".len(), usize::max);
     writeln!(out, "VERSION  {:19}  {:width$}  {:7}  PATH", "TIME", "NODE", "CHANGE")?;
     for Row { version, time, node, change, path, remark, .. } in rows {
-        let (time, node, path) =
-            (local_time(time.as_second()), node.unwrap_or("-"), printable(path));
+        let time = local_time(time.as_second());
+        let node = node.unwrap_or("-");
+        let path = printable(path);
         writeln!(out, "{version:7}  {time}  {node:width$}  {change}  {path}{remark}")?;
     }
     Ok(())

@@ -140,7 +140,8 @@ pub(super) fn ask_on_terminal(question: &str) -> anyhow::Result<bool> {
 }
 
 fn show(out: &mut dyn Write, selection: &Selection<'_>, point: Point) -> anyhow::Result<()> {
-    let (target, log) = (&selection.target, selection.target.command("log"));
+    let target = &selection.target;
+    let log = selection.target.command("log");
     match selection.one_file(point)? {
         Content::File(bytes) => Ok(out.write_all(&bytes)?),
         Content::Directory => bail!("{target} is a directory; list its changes with `{log}`"),

@@ -182,7 +182,8 @@ impl Planner<'_> {
     fn add_losses(&mut self) -> anyhow::Result<()> {
         for loss in self.selection.losses()? {
             let item = &loss.write.item;
-            let (restore, dismiss) = (command("restore", item), command("dismiss", item));
+            let restore = command("restore", item);
+            let dismiss = command("dismiss", item);
             let request = self.selection.index.store.request_of(&loss)?;
             let remainder = loss.guest.as_ref().and_then(|guest| guest.remainder.as_ref());
             let explanation = match loss.write.conflict {
@@ -380,10 +381,12 @@ impl Planner<'_> {
                  history goes back only to {since}"
             );
         };
-        let (from, to) = (local_time(gap.from_secs), local_time(gap.to_secs));
+        let from = local_time(gap.from_secs);
+        let to = local_time(gap.to_secs);
         let mut explanation =
             format!("{item} has changed while this node's history has a gap, from {from} to {to}");
-        let (restore, point) = (command("restore", item), self.point);
+        let restore = command("restore", item);
+        let point = self.point;
         if let Some((node, _)) = self.survey().histories.iter().find(|(_, it)| it.fills(gap)) {
             let at = match point {
                 Point::Time(secs) => format!(" --at \"{}\"", local_time(secs)),

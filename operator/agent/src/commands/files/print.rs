@@ -121,7 +121,8 @@ fn difference(
             (format!("/etc/pve/{path} ({when})"), String::from_utf8_lossy(bytes).into_owned())
         }
     };
-    let ((old_name, old), (new_name, new)) = (side(old), side(new));
+    let (old_name, old) = side(old);
+    let (new_name, new) = side(new);
     let lines = if [&old, &new].iter().any(|text| text.contains("PRIVATE KEY-----")) {
         "The file has a private key, so its lines are not shown.\n".to_owned()
     } else {
@@ -137,7 +138,8 @@ pub(super) fn status(
     bounds: Option<Bounds>,
     recorded: Result<(), HistoryError>,
 ) -> anyhow::Result<()> {
-    let (state, used_kib) = (store.state()?, store.size()?.div_ceil(1024));
+    let state = store.state()?;
+    let used_kib = store.size()?.div_ceil(1024);
     if state.serial > 0 {
         let complete =
             state.gaps.iter().map(|gap| gap.to_secs).fold(state.complete_since, i64::max);
@@ -146,7 +148,8 @@ pub(super) fn status(
             writeln!(out, "Goes back to    {}", local_time(state.complete_since))?;
         }
         for gap in state.gaps.iter().filter(|gap| gap.to_secs > state.complete_since) {
-            let (from, to) = (local_time(gap.from_secs), local_time(gap.to_secs));
+            let from = local_time(gap.from_secs);
+            let to = local_time(gap.to_secs);
             writeln!(out, "Gap             {from} to {to}")?;
         }
     }

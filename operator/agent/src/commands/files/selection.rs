@@ -233,7 +233,8 @@ impl<'a> Selection<'a> {
             (then, present) => then.is_some() || present.is_some(),
         };
         let goal = then.map_or(Goal::Remove, |file| Goal::Restore(file.version));
-        let (mut request, mut doubt) = (Request::default(), None);
+        let mut request = Request::default();
+        let mut doubt = None;
         if is_selected && differs {
             request.configuration = Some(self.index.store.content_for(&goal)?);
             let chosen = step.map(|step| step.version);

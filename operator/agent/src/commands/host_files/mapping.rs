@@ -37,7 +37,8 @@ impl<'a> Mapping<'a> {
     ) -> anyhow::Result<Self> {
         let mut mapping = Self { saved, present: cards::present(host), decided: BTreeMap::new() };
         for (old, new) in given {
-            let (open, free) = (mapping.undecided(), mapping.options());
+            let open = mapping.undecided();
+            let free = mapping.options();
             ensure!(
                 open.contains(old),
                 "--card {old}={new}: {old} is not among the saved cards that are left: {}",

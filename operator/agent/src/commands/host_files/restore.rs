@@ -52,7 +52,8 @@ impl Restore<'_> {
     /// Succeeds if the files are restored or declined, or if nothing differs.
     pub async fn run(&self) -> anyhow::Result<()> {
         let Self { host, saved, user, .. } = *self;
-        let (node, own) = (&saved.node, host.machine.hostname());
+        let node = &saved.node;
+        let own = host.machine.hostname();
         // pmxcfs does not start with the /etc/hosts of another node.
         ensure!(
             node.as_str() == own,
@@ -92,7 +93,8 @@ impl Restore<'_> {
 
     /// Returns the result for the user.
     async fn offer(&self) -> anyhow::Result<String> {
-        let (Self { host, saved, user, options, .. }, node) = (self, &self.saved.node);
+        let Self { host, saved, user, options, .. } = self;
+        let node = &self.saved.node;
         let declined = format!("{node} keeps its present files.");
         let mapping = Mapping::new(host, saved, &options.cards)?;
         let must_choose = !mapping.unmatched().is_empty();
@@ -167,7 +169,8 @@ impl Restore<'_> {
 
     /// A restart would fence a member with HA, and takes the guests' ports off their bridges.
     fn check_host(&self) -> anyhow::Result<()> {
-        let (host, node) = (self.host, &self.saved.node);
+        let host = self.host;
+        let node = &self.saved.node;
         ensure!(
             host.disk.read(DiskFile::Conf)?.is_none(),
             "{node} is in a cluster, so its network must not restart; make these edits under \
@@ -189,7 +192,8 @@ impl Restore<'_> {
     }
 
     fn check_files(&self, changed: &Texts) -> anyhow::Result<()> {
-        let (node, present) = (&self.saved.node, cards::present(self.host));
+        let node = &self.saved.node;
+        let present = cards::present(self.host);
         let texts = changed.iter().filter(|(path, _)| is_network(path));
         let lines =
             texts.flat_map(|(_, text)| text.lines()).filter(|it| !it.trim().starts_with('#'));

@@ -34,8 +34,10 @@ fn run_with(
     replies: &str,
 ) -> Result<String, String> {
     let replies = replies.split_whitespace().map(|reply| reply.replace("<enter>", "")).collect();
-    let (host, user) = (&machine.host(), &Script(RefCell::new(replies), RefCell::default()));
-    let (files, login) = (saved.restored_files(), Login::parse("10.0.0.99 50000 10.0.0.1 22"));
+    let host = &machine.host();
+    let user = &Script(RefCell::new(replies), RefCell::default());
+    let files = saved.restored_files();
+    let login = Login::parse("10.0.0.99 50000 10.0.0.1 22");
     match block_on(Restore { host, saved, files, options, login, user }.run()) {
         Ok(()) => Ok(user.1.take()),
         Err(error) => Err(format!("{}{error:#}", user.1.take())),
@@ -119,7 +121,8 @@ fn yes_overrides_no_guard() {
         (|it, _| _ = host_edit::open(&it.host(), [], false, 1_000).unwrap(), "another edit"),
     ];
     for (fault, cause) in cases {
-        let (machine, mut saved) = (Installation::fresh(), saved());
+        let machine = Installation::fresh();
+        let mut saved = saved();
         fault(&machine, &mut saved);
         assert_untouched(&machine, run_with(&machine, &saved, &agreed("eno3=nic2"), ""), cause);
     }
@@ -164,7 +167,8 @@ fn the_numbers_of_the_cards_stay_and_a_card_of_the_same_name_is_the_default() {
 
 #[test]
 fn commands_are_pointed_out_and_a_private_file_stays_private() {
-    let (machine, mut saved) = (Installation::fresh(), saved());
+    let machine = Installation::fresh();
+    let mut saved = saved();
     *saved.files.get_mut(INTERFACES).unwrap() += "\tpost-up /tmp/x\n";
     saved.modes.insert(INTERFACES.to_owned(), 0o622);
     let output = run_with(&machine, &saved, &agreed("eno3=nic2"), "").unwrap();
@@ -174,7 +178,8 @@ fn commands_are_pointed_out_and_a_private_file_stays_private() {
 
 #[test]
 fn what_is_left_to_do_is_listed() {
-    let (machine, mut saved) = (Installation::fresh(), saved());
+    let machine = Installation::fresh();
+    let mut saved = saved();
     machine.put("/etc/subuid", "same");
     for (path, text) in [
         ("/etc/frr/frr.conf", "router"),

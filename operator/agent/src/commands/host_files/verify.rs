@@ -107,10 +107,13 @@ impl<'a> Trial<'a> {
 }
 
 fn survey(host: &Host, neighbours: &BTreeSet<IpAddr>) -> Answers {
-    let (own, mut paths) = (host.machine.addresses(), Vec::new());
+    let own = host.machine.addresses();
+    let mut paths = Vec::new();
     for nic in &own {
         let Ok(network) = nic.cidr.parse::<IpNet>() else { continue };
-        let (nic, from, limits) = (&nic.interface, network.addr(), Limits::default());
+        let nic = &nic.interface;
+        let from = network.addr();
+        let limits = Limits::default();
         let near = neighbours.iter().filter(|at| network.contains(*at) && **at != from);
         paths.extend(near.map(|&address| NetworkPath { nic, from, address, limits }));
     }

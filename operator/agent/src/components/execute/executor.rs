@@ -229,7 +229,8 @@ impl Executor {
         pending: Pending,
         sealed: Option<String>,
     ) -> Result<(), LedgerError> {
-        let (attempt, jobs) = (pending.attempt, Jobs { sealed, ..self.jobs.clone() });
+        let attempt = pending.attempt;
+        let jobs = Jobs { sealed, ..self.jobs.clone() };
         self.group = GroupRun::start(pending, &env.name, &env.state, jobs, ledger_file)?;
         self.feed_state(env, ledger_file)?;
         for message in self.early.take(attempt) {
@@ -247,8 +248,10 @@ impl Executor {
         certificate: Option<String>,
     ) {
         self.runs_local_stage = true;
-        let (host, key) = (env.host.clone(), self.jobs.key.clone());
-        let (sender, pinned) = (self.local_sender.clone(), ledger.pinned.clone());
+        let host = env.host.clone();
+        let key = self.jobs.key.clone();
+        let sender = self.local_sender.clone();
+        let pinned = ledger.pinned.clone();
         let actions = pending.stage.actions.get(&env.name).cloned().unwrap_or_default();
         let verified = verify_stage(&pending.stage, &env.name, &env.state);
         let job = async move {

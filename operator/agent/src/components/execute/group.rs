@@ -219,7 +219,8 @@ impl GroupRun {
         let stage = &self.pending.stage;
         let import = stage.guest_import().filter(|_| stage.kind().joins(self.me));
         let Some((_, planned)) = import else { return Ok(()) };
-        let (planned, accepted) = (planned.clone(), self.pending.claim.accepted_losses.clone());
+        let planned = planned.clone();
+        let accepted = self.pending.claim.accepted_losses.clone();
         let check = move |host: &Host| {
             guest_import::check_staged(host)?;
             guest_import::check_references(host, &planned, &accepted)
@@ -350,7 +351,8 @@ pub fn say(host: &Host, message: &Message) {
 
 /// Builds the state machine's inputs. Returns `None` if this host has no node ID in the stage.
 fn setup(pending: &Pending, name: &HostName, observed: &HostState, host: &Host) -> Option<Setup> {
-    let (stage, parent) = (&pending.stage, pending.parent.as_deref());
+    let stage = &pending.stage;
+    let parent = pending.parent.as_deref();
     let nodes = || stage.group.iter().chain(&stage.joining);
     let me = nodes().find(|(_, host)| *host == name).map(|(node, _)| *node)?;
     Some(Setup {

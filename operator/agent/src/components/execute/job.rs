@@ -77,8 +77,9 @@ impl Job {
     /// Returns `None` if only a later observation shows the result.
     async fn execute(&self, effect: Effect) -> Option<Event> {
         let Self { host, pending, exchange, .. } = self;
-        let (stage, parent, keys) =
-            (&pending.stage, pending.parent.as_deref(), pending.keys.as_ref());
+        let stage = &pending.stage;
+        let parent = pending.parent.as_deref();
+        let keys = pending.keys.as_ref();
         let message = |error: StageError| error.to_string();
         Some(match effect {
             Effect::RunChecks => Event::Checks(self.checks().map_err(message)),
@@ -115,7 +116,9 @@ impl Job {
 
     /// Runs this host's checks before the stage.
     fn checks(&self) -> Result<(), StageError> {
-        let (host, pending, me) = (&self.host, &self.pending, self.me);
+        let host = &self.host;
+        let pending = &self.pending;
+        let me = self.me;
         let stage = &pending.stage;
         check_watchdog(host, stage)?;
         let as_member = || {
@@ -181,7 +184,8 @@ impl Job {
 
     async fn write_back(&self, over_parent: bool) -> Event {
         let Self { host, pending, exchange, .. } = self;
-        let (stage, parent) = (&pending.stage, pending.parent.as_deref());
+        let stage = &pending.stage;
+        let parent = pending.parent.as_deref();
         // A join asks again every few seconds, which should not take the lock each time.
         let is_join = matches!(stage.kind(), StageKind::Join { .. });
         if is_join && must_stay(stage, host.corosync.view().as_ref()) {
@@ -218,7 +222,8 @@ impl Job {
 
     /// Starts the daemons on a host that joins, restarts or forms a cluster.
     async fn act(&self) -> Result<(), StageError> {
-        let (host, task) = (&self.host, &self.task());
+        let host = &self.host;
+        let task = &self.task();
         match self.part() {
             Part::FirstNode => form::start_first_node(host, task).await,
             Part::Founder => form::start_joiner(host, task).await,
@@ -230,7 +235,8 @@ impl Job {
 
     /// Rolls back [`Self::act`].
     async fn roll_back(&self) -> Result<(), StageError> {
-        let (host, pending @ Pending { stage, parent, attempt, .. }) = (&self.host, &self.pending);
+        let host = &self.host;
+        let pending @ Pending { stage, parent, attempt, .. } = &self.pending;
         match self.part() {
             Part::FirstNode => roll_back_form(host, pending).await,
             Part::Founder => form::roll_back_joiner(host, *attempt).await,

@@ -60,7 +60,8 @@ pub(super) fn accept_newer_change(
     ledger_file: &mut LedgerFile,
     asked: &Message,
 ) -> Result<(), LedgerError> {
-    let (ledger, older) = (ledger_file.ledger(), asked.attempt.change);
+    let ledger = ledger_file.ledger();
+    let older = asked.attempt.change;
     if !asked.may_be_alone() || ledger.pending.is_some() || ledger.highest > older {
         return Ok(());
     }
@@ -118,7 +119,8 @@ pub(super) fn removal_of_dead(env: &Env, pending: &Pending) -> Option<Event> {
 /// Returns an event if the rollback is of the unfinished stage and decides it. That takes a member,
 /// or any host of a new cluster.
 fn rollback(missed: &MissedRollback, pending: &Pending, digest: Digest) -> Option<Event> {
-    let (MissedRollback { hosts, applied }, Pending { attempt, stage, .. }) = (missed, pending);
+    let MissedRollback { hosts, applied } = missed;
+    let Pending { attempt, stage, .. } = pending;
     let is_this = u64::try_from(applied.change) == Ok(attempt.change.0)
         && u32::try_from(applied.stage) == Ok(attempt.stage)
         && applied.change_digest == digest.to_string();
@@ -161,7 +163,8 @@ fn reports<'a>(change: &'a PveChange, pending: &Pending) -> Vec<Report<NodeId, &
 /// Returns an event if the stage is rolled back, or if the operator has given up this host or the
 /// first node of a new cluster.
 fn outcome(change: &PveChange, pending: &Pending, me: &HostName) -> Option<Event> {
-    let (reports, forms) = (reports(change, pending), pending.stage.kind().forms());
+    let reports = reports(change, pending);
+    let forms = pending.stage.kind().forms();
     let is_over = change.status.as_ref()?.outcome.is_some();
     let failed = reports.iter().filter(|report| report.vote == Vote::Failed);
     let own = failed.clone().find(|report| is_over && report.message.host == me.as_str());

@@ -124,7 +124,8 @@ fn released_stage(
     object: &PveChange,
     ledger: &Ledger,
 ) -> Result<Option<Released>, ChangeRefusal> {
-    let (spec, status) = (&object.spec, object.status.clone().unwrap_or_default());
+    let spec = &object.spec;
+    let status = object.status.clone().unwrap_or_default();
     let number = u32::try_from(status.released_stage).unwrap_or(0);
     if number == 0 || status.outcome.is_some() {
         return Ok(None);

@@ -106,7 +106,8 @@ fn with_task<T>(fake: &FakeHost, pending: &Pending, act: impl FnOnce(&Task<'_>) 
     let sealed = seal(&key.public(), b"secret").unwrap();
     let deadline_ms = fake.now().millis + 5000;
     let pinned = BTreeMap::new();
-    let (sealed, certificate) = (Some(sealed.as_str()), Some("certificate"));
+    let sealed = Some(sealed.as_str());
+    let certificate = Some("certificate");
     act(&Task { pending, key: &key, sealed, certificate, pinned: &pinned, deadline_ms, turn: None })
 }
 
@@ -194,7 +195,8 @@ fn a_write_is_prepared_written_and_confirmed() {
 fn a_crash_after_the_write_is_recovered_to_the_same_outcome() {
     let mut single = SingleMemberGroup::start(FakeHost::member(&text(1)), Arc::default());
     single.until(|single| single.fake.world().pmxcfs_conf.as_deref() == Some(text(2).as_bytes()));
-    let (fake, store) = (single.fake.clone(), single.store.clone());
+    let fake = single.fake.clone();
+    let store = single.store.clone();
     drop(single);
     fake.world().sent.clear();
     let mut again = SingleMemberGroup::start(fake, store);
@@ -205,7 +207,8 @@ fn a_crash_after_the_write_is_recovered_to_the_same_outcome() {
 /// Otherwise the rollback's reload would leave this host alone with the new settings.
 #[test]
 fn a_member_whose_pmxcfs_is_down_writes_the_rollback_to_its_own_disk() {
-    let (fake, store) = (FakeHost::member(&text(1)), Arc::<MemoryStore>::default());
+    let fake = FakeHost::member(&text(1));
+    let store = Arc::<MemoryStore>::default();
     let phase = Phase::RolledBack { sentence: String::new() };
     let record =
         Record { phase, remaining_ms: None, writer: None, restored: false, stopped: false };
@@ -448,7 +451,9 @@ fn outdated_corosync_is_started_with_the_rollback_configuration() {
 fn isolated_rollback_keeps_a_newer_local_file() {
     let fake = FakeHost::member(&text(1));
     fake.world().disk.insert(DiskFile::Conf, text(9).into());
-    let (host, stage, parent) = (fake.host(), stage(Course::Write), text(1));
+    let host = fake.host();
+    let stage = stage(Course::Write);
+    let parent = text(1);
     assert!(block_on(restore_own_disk(&host, &stage, Some(&parent))).is_err());
     assert_eq!(places(&fake), [1, 9, 1].map(|version| Some(text(version))), "no reload either");
 }
@@ -497,7 +502,8 @@ fn full_restart_resumes_after_an_agent_crash() {
     let mut single = outage(FakeHost::member(&text(1)), Arc::default());
     single.fake.world().inject(Fault::CorosyncDoesNotStart);
     single.until(|single| !single.fake.world().corosync_runs);
-    let (fake, store) = (single.fake.clone(), single.store.clone());
+    let fake = single.fake.clone();
+    let store = single.store.clone();
     drop(single);
     fake.world().sent.clear();
     fake.world().clear(Fault::CorosyncDoesNotStart);

@@ -61,10 +61,8 @@ impl CatalogReader {
         let directories = env.state.node_directories.clone();
         let removed: BTreeSet<_> = directories.leftover.keys().map(ToString::to_string).collect();
         let is_clustered = env.state.pmxcfs_conf.is_some();
-        let (host, database) = (
-            env.host.clone(),
-            Database { is_clustered, inventory: inventory.clone(), directories },
-        );
+        let host = env.host.clone();
+        let database = Database { is_clustered, inventory: inventory.clone(), directories };
         self.job.start(&env.host, async move {
             let catalog = match read_catalog(&host, &removed) {
                 Ok(catalog) => HostCatalog::from(&catalog),

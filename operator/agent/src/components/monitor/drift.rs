@@ -67,7 +67,8 @@ mod tests {
 
     fn token(running: &str) -> Vec<HostDrift> {
         let value = |text: &str| Some(text.to_owned());
-        let (pmxcfs, disk) = (value("5000"), value("5000"));
+        let pmxcfs = value("5000");
+        let disk = value("5000");
         vec![HostDrift { key: "totem.token".to_owned(), pmxcfs, disk, running: value(running) }]
     }
 

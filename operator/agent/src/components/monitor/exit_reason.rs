@@ -29,7 +29,8 @@ impl ExitReasonSearch {
     /// Returns why corosync is not running in the new observation `state`, unless a stage stopped
     /// it. Searches the journal only until a reason is found.
     pub fn find(&mut self, env: &Env, state: &HostState, ledger: &Ledger) -> Option<Idle> {
-        let (searches, before) = (&mut self.0, &env.state);
+        let searches = &mut self.0;
+        let before = &env.state;
         let is_stopped = state.corosync.is_none() && state.disk_conf.is_some();
         let may_stop =
             |pending: &Pending| !matches!(pending.stage.kind(), StageKind::Reload { .. });

@@ -78,7 +78,8 @@ impl FarEnds {
         let due: BTreeSet<Server> = askers.difference(&self.askers).map(|(_, it)| *it).collect();
         self.askers = askers;
         if !due.is_empty() {
-            let (host, state) = (env.host.clone(), env.state.clone());
+            let host = env.host.clone();
+            let state = env.state.clone();
             self.job.start(&env.host, async move {
                 due.into_iter().map(|server| (server, server_log(&host, &state, server))).collect()
             });

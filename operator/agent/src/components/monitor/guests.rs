@@ -115,8 +115,9 @@ impl GuestMonitor {
         }
         let new = open.into_iter().find(|(id, _)| !self.given.contains_key(id));
         let Some((asker, question)) = new.filter(|_| !self.job.is_running()) else { return };
-        let (host, node, question) =
-            (env.host.clone(), env.state.hostname.clone(), question.clone());
+        let host = env.host.clone();
+        let node = env.state.hostname.clone();
+        let question = question.clone();
         let at = Instant::now();
         self.job.start(&env.host, async move {
             let (answer, locks) = question.answer(&host, &node);

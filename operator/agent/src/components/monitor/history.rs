@@ -78,7 +78,8 @@ impl HistoryMonitor {
         (surroundings.in_stage, surroundings.heard) = (in_stage, heard.collect());
         surroundings.is_calm = is_calm;
         let stated = env.api.cluster().map(|claim| claim.file_history.unwrap_or_default());
-        let (host, mut recorder) = (env.host.clone(), std::mem::take(&mut self.recorder));
+        let host = env.host.clone();
+        let mut recorder = std::mem::take(&mut self.recorder);
         self.job.start(&env.host, async move {
             // The next poll tries again.
             let _disk_is_full = stated.map(|stated| settings::write(&host, stated));

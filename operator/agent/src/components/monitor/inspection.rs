@@ -183,7 +183,9 @@ impl Inspections {
     }
 
     fn start(&mut self, env: &Env, basis: Basis) {
-        let (host, state, now) = (env.host.clone(), env.state.clone(), Instant::now());
+        let host = env.host.clone();
+        let state = env.state.clone();
+        let now = Instant::now();
         let is_suspect = basis.links_down > 0 || !self.current.duplicates.is_empty();
         let pause = if is_suspect { INTERVAL / 2 } else { DUPLICATES_INTERVAL };
         let asks = self.duplicates_at.is_none_or(|at| at.elapsed() >= pause);
@@ -239,7 +241,8 @@ impl Inspections {
 
     /// Keeps only those faults of guests that have lasted.
     fn drop_passing_faults(&mut self, inspection: &mut Inspection) {
-        let (now, before) = (Instant::now(), std::mem::take(&mut self.stray_since));
+        let now = Instant::now();
+        let before = std::mem::take(&mut self.stray_since);
         inspection.stray_guests.retain(|id, _| {
             let since = before.get(id).copied().unwrap_or(now);
             self.stray_since.insert(*id, since);

@@ -86,7 +86,8 @@ impl BootMonitor {
         let may_try = self.failed_at.is_none_or(|at| at.elapsed() >= RETRY_AFTER);
         let is_due = self.record.is_none() || self.record != self.stored;
         if is_due && may_try && !self.job.is_running() {
-            let (host, record) = (env.host.clone(), self.record.clone());
+            let host = env.host.clone();
+            let record = self.record.clone();
             self.job.start(&env.host, async move {
                 // A new record would replace the only account of how the last boot ended.
                 let Ok(record) = record.map_or_else(|| current_record(&host), Ok) else {

@@ -77,7 +77,8 @@ impl LossCheck {
         let (suspected, mut others): (Vec<_>, Vec<_>) =
             paths.iter().cloned().partition(|path| suspects.contains(&(path.node, path.link)));
         let known = self.lossy.clone();
-        let (host, nics) = (env.host.clone(), env.state.addresses.clone());
+        let host = env.host.clone();
+        let nics = env.state.addresses.clone();
         let limits = env.api.link_limits();
         self.job.start(&env.host, async move {
             let mut found = heavy_losses(&host, &suspected, &nics, &limits);
@@ -104,7 +105,8 @@ impl LossCheck {
     ) -> Vec<HostLinkFault> {
         let connected = self.lossy.iter().filter(|(at, _)| corosync.links.get(at) == Some(&true));
         for ((node, link), figures) in connected {
-            let (link, node_id) = (i32::from(link.get()), i64::from(node.get()));
+            let link = i32::from(link.get());
+            let node_id = i64::from(node.get());
             faults.retain(|fault| (fault.link, fault.node_id) != (link, node_id));
             let message = Some(figures.clone());
             faults.push(HostLinkFault { link, node_id, class: LinkClass::Lossy, message });

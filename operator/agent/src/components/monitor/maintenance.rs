@@ -29,7 +29,8 @@ impl MaintenanceWork {
             self.answer.is_none() || self.started.is_none_or(|at| at.elapsed() >= INTERVAL);
         let Some(task) = task.filter(|_| is_due && !self.job.is_running()) else { return };
         self.started = Some(Instant::now());
-        let (host, is_paused) = (env.host.clone(), env.api.host().is_some_and(|it| it.spec.paused));
+        let host = env.host.clone();
+        let is_paused = env.api.host().is_some_and(|it| it.spec.paused);
         self.job.start(&env.host, async move { answer(&host, task, is_paused) });
     }
 
@@ -118,8 +119,8 @@ mod tests {
     fn ha_is_told_once_and_its_guests_are_awaited() {
         let fake = FakeHost::fresh();
         let step = |manager: &str, commands: &str, is_on| {
-            let (manager_status, crm_commands) =
-                (Some(manager.to_owned()), Some(commands.to_owned()));
+            let manager_status = Some(manager.to_owned());
+            let crm_commands = Some(commands.to_owned());
             let files = HaFiles {
                 manager_status,
                 crm_commands,

@@ -62,7 +62,8 @@ impl CopyMonitor {
     /// `may_write` is false while /etc/pve may be outdated, or a change is half done.
     pub fn update(&mut self, env: &Env, may_write: bool) {
         self.follow_record(env, may_write);
-        let (copy, node) = (follow_spec(env), env.state.hostname.clone());
+        let copy = follow_spec(env);
+        let node = env.state.hostname.clone();
         if copy.is_some() || self.known.is_some() {
             self.exchange.tell(env, Candidate { node: node.clone(), copy: copy.clone() });
         }
@@ -152,7 +153,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_writer_reports_a_unit_that_does_not_finish() {
-        let (host, copy) = (FakeHost::fresh().host(), OutsideCopy::default());
+        let host = FakeHost::fresh().host();
+        let copy = OutsideCopy::default();
         store_settings(&host, &Settings { copy: copy.clone(), is_from_spec: false }).unwrap();
         for (peer, is_writer) in [("n2", true), ("n0", false)] {
             let nodes = ["n1", peer].map(str::to_owned).into();

@@ -73,7 +73,8 @@ impl Task {
                 Ok(Some(mac)) => format!("also in use by another machine (MAC address {mac})"),
                 Err(why) => format!("cannot check for a duplicate address: {why}"),
             };
-            let (link, address) = (i32::from(ask.link.get()), ask.own.clone());
+            let link = i32::from(ask.link.get());
+            let address = ask.own.clone();
             Some(DuplicateAddress { link, address, message: limited(&message) })
         });
         HostMeasured {
@@ -120,7 +121,8 @@ impl Task {
         if let Some(hint) = self.blocked(ask).filter(|_| found.is_ok_and(|r| r.is_answered())) {
             (way.class, way.message) = (LinkClass::Broken.into(), Some(hint));
         }
-        let (link, node_id) = (i32::from(ask.link.get()), i64::from(ask.node.get()));
+        let link = i32::from(ask.link.get());
+        let node_id = i64::from(ask.node.get());
         MeasuredWay { link, node_id, message: way.message.as_deref().map(limited), ..way }
     }
 

@@ -128,7 +128,8 @@ impl PathTester {
         let Some((config, me)) = env.config().zip(env.node_id()) else { return };
         let mut paths = asks(config, None, me);
         paths.retain(|path| self.suspects.contains(&(path.link, path.node)));
-        let (host, addresses) = (env.host.clone(), env.state.addresses.clone());
+        let host = env.host.clone();
+        let addresses = env.state.addresses.clone();
         self.job.start(&env.host, async move { test_and_watch(&host, &paths, &addresses) });
     }
 

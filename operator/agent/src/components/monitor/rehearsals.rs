@@ -62,7 +62,8 @@ impl Rehearsals {
 
     /// Only the names of nodes are searched for. Any other word could be a guess of a secret.
     fn start(&mut self, env: &Env, intent: Intent, request: Option<i64>) {
-        let (host, mut known) = (env.host.clone(), intent.clone());
+        let host = env.host.clone();
+        let mut known = intent.clone();
         let nodes = env.config().map(|config| config.nodes.as_slice()).unwrap_or_default();
         known.renames.retain(|rename| nodes.iter().any(|node| node.name == rename.from));
         self.job.start(&env.host, async move {

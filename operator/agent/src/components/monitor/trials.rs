@@ -116,7 +116,8 @@ impl TrialMonitor {
         let readiness = readiness(env, facts, inspections);
         let is_ready = matches!(readiness, Readiness::Ready(_));
         self.compare_databases(env, is_ready);
-        let (may_ban, database_version) = (env.host.trials.may_ban(), self.versions.announced());
+        let may_ban = env.host.trials.may_ban();
+        let database_version = self.versions.announced();
         let adds_keys = adds_keys(facts.ledger);
         let own =
             Announcement { readiness: readiness.clone(), may_ban, database_version, adds_keys };
@@ -127,7 +128,8 @@ impl TrialMonitor {
             self.start(env, now);
         }
         let is_member = env.config().is_some_and(|config| config.nodes.len() > 1);
-        let (failures, is_behind) = (self.schedule.failures(), self.versions.is_behind().cloned());
+        let failures = self.schedule.failures();
+        let is_behind = self.versions.is_behind().cloned();
         let mut has_passed = self.schedule.has_passed();
         // A change may break what has passed. The status then also stays the same from stage to stage.
         if env.api.has_running_change() {
@@ -196,7 +198,8 @@ impl TrialMonitor {
         }
         let tolerant = self.peers(env).filter(|(_, it)| !it.may_ban);
         let tolerant: BTreeSet<String> = tolerant.map(|(name, _)| name.to_owned()).collect();
-        let (host, networks) = (env.host.clone(), transfer_networks(&env.state));
+        let host = env.host.clone();
+        let networks = transfer_networks(&env.state);
         self.job.start(&env.host, async move { run_all(&host, due, &networks, &tolerant) });
     }
 
@@ -253,7 +256,8 @@ const fn adds_keys(ledger: &Ledger) -> bool {
 }
 
 fn readiness(env: &Env, facts: &HostFacts<'_>, inspections: &Inspections) -> Readiness {
-    let (state, ledger) = (facts.state, facts.ledger);
+    let state = facts.state;
+    let ledger = facts.ledger;
     let is_alone = env.config().is_none_or(|config| config.nodes.len() < 2);
     if ledger.pending.is_some() {
         return Readiness::Settling;

@@ -243,7 +243,8 @@ impl Notifications {
             body.push_str(&format!("Or open the web page: {url}\n"));
         }
         let mut notification = Notification { severity, subject, body, can_read_targets };
-        let (host, has_server_on_node) = (env.host.clone(), env.identity.has_server_on_node);
+        let host = env.host.clone();
+        let has_server_on_node = env.identity.has_server_on_node;
         self.job.start(&env.host, async move {
             // The message advises commands that need the server.
             if has_server_on_node

@@ -36,7 +36,8 @@ impl ImportJob {
         }
         let (sender, result) = oneshot::channel();
         self.result = Some(result);
-        let (own, ended) = (host.clone(), self.ended.clone());
+        let own = host.clone();
+        let ended = self.ended.clone();
         let job = async move {
             let result = import(&own).await;
             if let Err(error) = &result {

@@ -167,7 +167,8 @@ impl Repairs {
         ledger_file: &mut LedgerFile,
     ) -> Result<(), LedgerError> {
         let Timers { repair, backoff, .. } = &mut self.timers[row];
-        let (host, ledger) = (&env.host, ledger_file.ledger());
+        let host = &env.host;
+        let ledger = ledger_file.ledger();
         match repair {
             Repair::OutdatedConfig => {
                 let what = "corosync, which exited with an outdated configuration";

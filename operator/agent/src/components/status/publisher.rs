@@ -93,7 +93,8 @@ impl StatusPublisher {
         let Sources { env, ledger, .. } = sources;
         let stored = own_part(host.status.as_ref());
         let mut status = stored.filter(|it| it.boot_id.as_ref() == Some(&env.identity.boot_id))?;
-        let (ready, now) = (conditions::unanswered(env.silence.message()?), env.host.clock.time());
+        let ready = conditions::unanswered(env.silence.message()?);
+        let now = env.host.clock.time();
         let ready = self.conditions.update(vec![ready], host.metadata.generation, &Time(now));
         status.conditions.retain(|condition| condition.type_ != kind::READY);
         status.conditions.splice(..0, ready);
@@ -196,7 +197,8 @@ impl StatusPublisher {
         if self.unverified_since.is_none_or(|since| since.elapsed() < VERIFY_AFTER) {
             return;
         }
-        let (published, stored) = (own_part(out.borrow().as_ref()), own_part(host.status.as_ref()));
+        let published = own_part(out.borrow().as_ref());
+        let stored = own_part(host.status.as_ref());
         let same = published == stored || sorted(published) == sorted(stored);
         self.unverified_since = (!same).then(Instant::now);
         if !same {

@@ -69,7 +69,8 @@ pub fn emit(env: &Env, attempt: Attempt, result: StageResult, message: &str, ste
 
 /// Returns the steps of a stage that this host runs without the other agents.
 pub fn local_steps(clock: &dyn Clock, ledger: &Ledger) -> Vec<Step> {
-    let (now, time) = (clock.now(), clock.time());
+    let now = clock.now();
+    let time = clock.time();
     let begun = ledger.pending.as_ref().map(|pending| &pending.recorded_at);
     let begun = begun.filter(|begun| begun.boot_id == now.boot_id);
     let took = begun.map_or(0, |begun| now.millis.saturating_sub(begun.millis));

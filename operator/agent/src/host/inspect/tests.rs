@@ -9,7 +9,8 @@ use crate::testing::{FakeHost, Fault};
 fn problems(fake: &FakeHost, guest: &str) -> String {
     let host = fake.host();
     let state = observe(&host);
-    let (inspection, ledger) = (inspect(&host, &state).inspection, Ledger::default());
+    let inspection = inspect(&host, &state).inspection;
+    let ledger = Ledger::default();
     let found = findings(&HostFacts::new(&state, &inspection, &ledger, &BTreeMap::new()));
     found.iter().map(ToString::to_string).filter(|text| text.contains(guest)).collect()
 }

@@ -179,7 +179,8 @@ fn files(host: &Host, saved: &Texts) -> (Texts, BTreeSet<String>) {
         let names = host.settings.list_directory(directory).into_iter();
         paths.extend(names.filter(|it| it.ends_with(ending)).map(|it| format!("{directory}{it}")));
     }
-    let (mut files, mut left_out) = (Texts::new(), BTreeSet::new());
+    let mut files = Texts::new();
+    let mut left_out = BTreeSet::new();
     for path in paths {
         // A snippet may be any file, also one that does not fit into the agent's memory.
         if host.settings.metadata(&path).is_some_and(|file| file.bytes > MAX_BYTES as u64) {
@@ -265,7 +266,8 @@ mod tests {
 
     #[test]
     fn a_new_installation_replaces_the_saved_files_only_after_the_offer() {
-        let (machine, former) = (Installation::fresh(), saved().rank(&saved_text()));
+        let machine = Installation::fresh();
+        let former = saved().rank(&saved_text());
         machine.fake.world().millis = 1_900_000_000_000;
         let (own, text) = captured(&machine);
         assert!(Document { serial: 99, ..own }.rank(&text) < former);

@@ -81,8 +81,8 @@ impl FormerSpec {
                 "The QDevice keeps voting. Before a node joins, run `kubectl pvecm qdevice add {login} --without-agent`."
             ));
         }
-        let (enroller, mut failures) =
-            (Enroller { witness: true, ..*enroller }, Failures::default());
+        let enroller = Enroller { witness: true, ..*enroller };
+        let mut failures = Failures::default();
         let sessions = failures.log_in(std::slice::from_ref(&login)).await;
         let hosts = enroller.check(sessions, &mut failures).await;
         if hosts.is_empty()

@@ -277,7 +277,8 @@ impl Spec {
         inventory: &Inventory,
         hosts: &[HostName],
     ) -> anyhow::Result<Option<Verdict>> {
-        let (client, namespace) = (inventory.client.clone(), inventory.namespace.clone());
+        let client = inventory.client.clone();
+        let namespace = inventory.namespace.clone();
         let (name, file, former) = match self {
             Self::New { name, file, former } => (name, file, former),
             Self::Existing(cluster)

@@ -62,7 +62,8 @@ pub fn tokens(hosts: &[PveHost], now: Timestamp) -> Finding {
     let within = |limit| -> Vec<_> {
         alive().filter(|host| left(host).is_some_and(|left| left <= limit)).collect()
     };
-    let (expired, expiring) = (within(SignedDuration::ZERO), within(EXPIRES_SOON));
+    let expired = within(SignedDuration::ZERO);
+    let expiring = within(EXPIRES_SOON);
     if let Some(first) = expired.first() {
         let fix = format!("run `kubectl pvecm host enrol --renew --ssh {}`", first.name_any());
         return Finding::failed(format!("expired: {}", names(&expired)), fix);

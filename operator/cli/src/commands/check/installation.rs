@@ -35,7 +35,8 @@ pub fn api_server(version: &Info) -> Finding {
 
 pub async fn crds(client: &Client) -> anyhow::Result<Finding> {
     let api = Api::<CustomResourceDefinition>::all(client.clone());
-    let (mut missing, mut outdated) = (Vec::new(), Vec::new());
+    let mut missing = Vec::new();
+    let mut outdated = Vec::new();
     for expected in pvecm_crds::install::definitions() {
         let found = api.get_opt(&expected.name_any()).await.context("cannot read the CRDs")?;
         let kind = expected.spec.names.kind.clone();

@@ -187,7 +187,8 @@ impl Report {
                 Status::Failed => (Tone::Bad, "FAILED"),
                 Status::Unknown => (Tone::Warning, "unknown"),
             };
-            let (label, status) = (format!("{:12}", name.label()), format!("{status:9}"));
+            let label = format!("{:12}", name.label());
+            let status = format!("{status:9}");
             text.diagnostic(
                 &label,
                 tone,

@@ -56,7 +56,8 @@ fn finding(tried: &[Tried]) -> Finding {
     let rows: Vec<_> =
         tried.iter().flat_map(|it| verdict::trials(&it.cluster).0).cloned().collect();
     let late: Vec<&str> = tried.iter().flat_map(|it| &it.late).map(String::as_str).collect();
-    let (table, count) = (TrialTable(&rows), tried.iter().map(|it| it.asked).sum::<usize>());
+    let table = TrialTable(&rows);
+    let count = tried.iter().map(|it| it.asked).sum::<usize>();
     let summary = table.summary().map(|summary| format!(": {summary}")).unwrap_or_default();
     let message = format!("{count} nodes have just tried each other{summary}");
     if !failures.is_empty() {

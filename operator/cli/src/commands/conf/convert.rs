@@ -110,6 +110,8 @@ fn report(converted: Converted, findings: Vec<Finding>) -> (Report, Option<Vec<u
 }
 
 fn refusal(why: String) -> Report {
-    let (steps, remarks, findings) = (Vec::new(), Vec::new(), Vec::new());
+    let steps = Vec::new();
+    let remarks = Vec::new();
+    let findings = Vec::new();
     Report { steps, remarks, refused: Some(why), findings, text: None }
 }

@@ -25,8 +25,8 @@ pub struct Diff {
 
 impl Diff {
     pub(super) fn run(self) -> Result<Verdict> {
-        let (old, new) =
-            (Document::parse(&self.old.config()?), Document::parse(&self.new.config()?));
+        let old = Document::parse(&self.old.config()?);
+        let new = Document::parse(&self.new.config()?);
         let diff = diff(&old, &new);
         output::print(self.output, &diff, || text(&diff).into_bytes())?;
         Ok(Verdict::when(diff.changes.is_empty()))
@@ -36,7 +36,8 @@ impl Diff {
 fn text(diff: &pvecm_core::conf::Diff) -> String {
     let mut text = String::new();
     for change in &diff.changes {
-        let (effect, consequence) = (change.takes_effect, &change.consequence);
+        let effect = change.takes_effect;
+        let consequence = &change.consequence;
         text += &format!("{}\n    {effect}: {consequence}\n", change.summary);
     }
     for warning in &diff.warnings {

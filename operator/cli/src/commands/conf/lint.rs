@@ -77,7 +77,8 @@ pub(super) fn line(before: &str, file: &Input, finding: &Finding) -> Text {
     };
     let message = output::terms::readers_finding(message);
     let place = line.map_or_else(|| file.to_string(), |line| format!("{file}:{line}"));
-    let (before, after) = (format!("{before}{place}: {reader} "), format!(": {message} [{code}]"));
+    let before = format!("{before}{place}: {reader} ");
+    let after = format!(": {message} [{code}]");
     let mut text = Text::default();
     text.diagnostic(&before, tone, &effect.to_string(), &after);
     text

@@ -102,7 +102,8 @@ fn absence(stated: &Statement, now: Timestamp) -> anyhow::Result<Value> {
 
 /// The new declaration, its effect, and the command that withdraws it.
 fn confirmation(host: &PveHost, kind: Option<AbsenceKind>) -> Text {
-    let (name, namespace) = (node_name(host), host.namespace().unwrap_or_default());
+    let name = node_name(host);
+    let namespace = host.namespace().unwrap_or_default();
     let mut text = Text::default();
     let (state, effect) = match (kind, host.spec.role) {
         (None, _) => {

@@ -112,8 +112,8 @@ async fn over_ssh(
     let first = new.map(|host| host.name.clone());
     enroller.run(hosts).await?;
     if let Some(host) = first {
-        let (what, namespace) =
-            (if args.witness { "qdevice" } else { "node" }, &inventory.namespace);
+        let what = if args.witness { "qdevice" } else { "node" };
+        let namespace = &inventory.namespace;
         note(format!(
             "Next, to use it in a cluster: `kubectl pvecm {what} add {host} -n {namespace}`"
         ));

@@ -49,7 +49,8 @@ pub async fn delete_host(client: &Client, namespace: &str, name: &str) -> anyhow
 
 /// A node that has left the spec still needs its agent until it has left the cluster.
 fn use_by(cluster: &PveCluster, host: &str) -> Option<String> {
-    let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
+    let name = cluster.name_any();
+    let namespace = cluster.namespace().unwrap_or_default();
     if let Some(node) = cluster.spec.nodes.iter().find(|node| node.host() == host) {
         let node = &node.name;
         return Some(format!(

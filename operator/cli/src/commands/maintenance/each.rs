@@ -55,8 +55,8 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<()> {
     let snapshot = gate.retry(|| gate.editor.snapshot()).await?;
     let nodes = nodes_in_order(args, &snapshot.cluster)?;
     require_no_other_run(args, &snapshot.cluster)?;
-    let (is_server_here, mut turns) =
-        (node_server::local_port(&connection.config()?).is_some(), Vec::new());
+    let is_server_here = node_server::local_port(&connection.config()?).is_some();
+    let mut turns = Vec::new();
     for node in &nodes {
         let host = host_of(&snapshot.cluster.spec, node)?;
         let mut turn = Turn::prepare(&gate, node, host, &args.command, is_server_here).await?;

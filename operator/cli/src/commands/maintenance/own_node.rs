@@ -45,7 +45,8 @@ pub fn is_member(snapshot: &ClusterSnapshot) -> bool {
 
 /// Call before the command for this node runs.
 pub fn remember(gate: &Gate, node: &str) -> anyhow::Result<()> {
-    let (namespace, cluster) = (gate.editor.namespace.clone(), gate.editor.name.clone());
+    let namespace = gate.editor.namespace.clone();
+    let cluster = gate.editor.name.clone();
     let bytes = serde_json::to_vec(&LastTurn {
         namespace,
         cluster,

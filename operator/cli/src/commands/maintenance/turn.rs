@@ -158,7 +158,8 @@ impl<'a> Turn<'a> {
     }
 
     async fn address(&self) -> anyhow::Result<String> {
-        let (node, host) = (self.node, self.read_host().await?);
+        let node = self.node;
+        let host = self.read_host().await?;
         let address = host.as_ref().and_then(live::management_address);
         address.map(str::to_owned).with_context(|| {
             format!("the address of {node} is unknown; run `pvecm-agent doctor` on {node}")

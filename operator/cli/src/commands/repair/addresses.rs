@@ -100,7 +100,8 @@ mod tests {
         let mut spec = spec_in("10.0.0.0/24");
         spec["management"]["gateway"] = "10.0.0.254".into();
         spec["nodes"][0]["managementAddress"] = "10.0.0.7".into();
-        let (link, new) = (0.try_into().unwrap(), "10.6.0.0/24".parse().unwrap());
+        let link = 0.try_into().unwrap();
+        let new = "10.6.0.0/24".parse().unwrap();
         let mut spec = serde_json::from_value(spec).unwrap();
         follow(&mut spec, &ObservedCluster::default(), link, new);
         assert_eq!(spec, serde_json::from_value(spec_in("10.6.0.0/24")).unwrap());

@@ -78,7 +78,8 @@ fn when(Writing { time_secs, node }: &Writing) -> String {
 impl Undecided {
     fn describe(&self) -> Text {
         let Self { host, write, removal, refusal } = self;
-        let (item, id) = (&write.item, write.item.guest().unwrap_or_default());
+        let item = &write.item;
+        let id = write.item.guest().unwrap_or_default();
         let current = write.current.as_ref().map_or_else(|| "deleted".to_owned(), when);
         let headline = match (write.conflict, removal) {
             (Some(Conflict::IdInUse), _) => {
@@ -146,7 +147,8 @@ mod tests {
 
     fn conflict(guest: u32, conflict: Conflict) -> Undecided {
         let lost = Writing { time_secs: 86_400, node: Some("n1".to_owned()) };
-        let (id, item) = (format!("id{guest}"), Item::Guest(guest));
+        let id = format!("id{guest}");
+        let item = Item::Guest(guest);
         let write = LostWrite { id, item, conflict: Some(conflict), lost, current: None };
         Undecided { host: "n2".to_owned(), write, removal: None, refusal: None }
     }

@@ -130,10 +130,12 @@ async fn repair_from(
     args: &Args,
     mut snapshot: ClusterSnapshot,
 ) -> anyhow::Result<Verdict> {
-    let (mut mandate, has_acted) = (Mandate::default(), !args.standalone.is_empty());
+    let mut mandate = Mandate::default();
+    let has_acted = !args.standalone.is_empty();
     if has_acted {
         mandate = Mandate::for_standalone(&args.standalone, &snapshot);
-        let (nodes, storages) = (&args.standalone, &args.share_storage);
+        let nodes = &args.standalone;
+        let storages = &args.share_storage;
         Box::pin(standalone::request(editor, &snapshot, nodes, storages, args.yes)).await?;
     }
     let mut session = Session {
@@ -386,7 +388,8 @@ impl Session<'_> {
     }
 
     fn end(&self, snapshot: &ClusterSnapshot, is_healthy: bool) -> anyhow::Result<Verdict> {
-        let (cluster, mut text) = (&snapshot.cluster, Text::default());
+        let cluster = &snapshot.cluster;
+        let mut text = Text::default();
         let healthy = healthy::verdict(cluster).filter(|_| is_healthy);
         let is_healthy = healthy.is_some();
         if let Some(healthy) = healthy {

@@ -173,7 +173,9 @@ mod tests {
 
     /// n1 is online. n2 is only cut off, n3 does not report, and n4 reports no corosync.conf.
     fn snapshot() -> ClusterSnapshot {
-        let (mut cluster, mut nodes, mut hosts) = (fake::cluster(), Vec::new(), Vec::new());
+        let mut cluster = fake::cluster();
+        let mut nodes = Vec::new();
+        let mut hosts = Vec::new();
         for id in 1..=4 {
             let name = format!("n{id}");
             nodes.push(json!({"name": name, "nodeId": id, "online": id == 1}));
@@ -189,7 +191,8 @@ mod tests {
             hosts.push((name.parse().unwrap(), host));
         }
         cluster["status"] = json!({"nodes": nodes});
-        let (cluster, hosts) = (from_value(cluster).unwrap(), hosts.into_iter().collect());
+        let cluster = from_value(cluster).unwrap();
+        let hosts = hosts.into_iter().collect();
         ClusterSnapshot { cluster, hosts, witness: None, changes: Vec::new() }
     }
 

@@ -56,7 +56,8 @@ pub async fn store(editor: &Editor, args: &Args) -> anyhow::Result<Verdict> {
     let snapshot = editor.snapshot().await?;
     let listed = snapshot.cluster.reported().map_or(&[][..], |status| &status.problems);
     Box::pin(editor.store(&snapshot, |spec| args.edit(spec, listed))).await?;
-    let (code, scope) = (args.code.name(), args.scope());
+    let code = args.code.name();
+    let scope = args.scope();
     output::say(if args.withdraw {
         format!("{code} is no longer accepted {scope}")
     } else if args.code.is_event() {

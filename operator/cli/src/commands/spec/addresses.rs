@@ -127,7 +127,8 @@ pub(super) fn move_network(
         .filter_map(|view| Some((view.hostname.as_str(), name_address(view)?.addr())));
     let now: BTreeMap<_, _> = views.collect();
     for node in config(observed)?.nodes {
-        let (name, own) = (node.name.as_str(), now.get(node.name.as_str()).map(IpAddr::to_string));
+        let name = node.name.as_str();
+        let own = now.get(node.name.as_str()).map(IpAddr::to_string);
         for (link, address) in &node.addresses {
             if Some(address) == own.as_ref() || address.split('.').next() == Some(name) {
                 spec.set_link_network(link.get().into(), network);

@@ -41,7 +41,8 @@ pub struct Args {
 }
 
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    let (name, enrolment) = (&args.name, args.enrol.read(connection)?);
+    let name = &args.name;
+    let enrolment = args.enrol.read(connection)?;
     let valid: String = name
         .to_ascii_lowercase()
         .replace(|c: char| !c.is_ascii_alphanumeric(), "-")

@@ -32,8 +32,8 @@ pub(super) async fn set_up(
     address: IpAddr,
     flags: &ApplyFlags,
 ) -> anyhow::Result<Device> {
-    let (host, cluster) =
-        (session.facts.hostname.clone(), snapshot.cluster.effective_name().parse()?);
+    let host = session.facts.hostname.clone();
+    let cluster = snapshot.cluster.effective_name().parse()?;
     if let Some(obstacle) = obstacle(snapshot, session, &cluster, address).await? {
         refuse!("nothing was changed: {obstacle}");
     }
@@ -69,7 +69,8 @@ async fn obstacle(
     cluster: &ClusterName,
     address: IpAddr,
 ) -> anyhow::Result<Option<String>> {
-    let (host, observed) = (session.facts.hostname.clone(), snapshot.observed());
+    let host = session.facts.hostname.clone();
+    let observed = snapshot.observed();
     if observed.hosts.values().flat_map(|view| &view.addresses).any(|own| own.addr() == address) {
         return Ok(Some(format!("{host} is a node of the cluster; name a machine outside it")));
     }

@@ -99,7 +99,8 @@ impl Command {
             Self::Add { host, with_guests, name, enrol, flags } => {
                 let enrolment = enrol.read(connection)?.named(name.as_ref());
                 let editor = open(flags, *with_guests).await?;
-                let (spec, with_guests) = (editor.snapshot().await?.cluster.spec, *with_guests);
+                let spec = editor.snapshot().await?.cluster.spec;
+                let with_guests = *with_guests;
                 let enrolment =
                     enrolment.checked_by(move |facts| hindrances(&spec, facts, with_guests));
                 let given = std::slice::from_ref(host);
@@ -155,7 +156,8 @@ pub(super) fn hindrances(
     if facts.conf.is_some() || facts.enrolment.is_some() {
         return Vec::new();
     }
-    let (name, mut found) = (&facts.hostname, Vec::new());
+    let name = &facts.hostname;
+    let mut found = Vec::new();
     if !facts.guests.is_empty() && !with_guests {
         found.push((
             format!("{name} has guests: {}", facts.guests.join(", ")),
@@ -254,7 +256,8 @@ async fn remove(
 
 async fn leaving_host(editor: &Editor, node: &str) -> anyhow::Result<String> {
     let spec = editor.snapshot().await?.cluster.spec;
-    let (host, next) = (host_of(&spec, node)?, format!("kubectl pvecm repair --standalone {node}"));
+    let host = host_of(&spec, node)?;
+    let next = format!("kubectl pvecm repair --standalone {node}");
     ensure!(spec.nodes.len() > 1, "{node} is the last node; run `{next}`");
     Ok(host)
 }
@@ -312,7 +315,8 @@ pub(super) fn with(
         .flat_map(|node| &node.addresses)
         .filter(|it| !has_network(it.link))
     {
-        let (link, peer) = (stated.link, stated.address.parse::<IpAddr>().ok());
+        let link = stated.link;
+        let peer = stated.address.parse::<IpAddr>().ok();
         let beside: Vec<_> =
             own.iter().filter(|net| peer.is_some_and(|peer| net.contains(&peer))).collect();
         let [address] = beside.as_slice() else {

@@ -143,7 +143,8 @@ fn undo_writes_the_earlier_values_and_keeps_the_rest() {
 
 #[test]
 fn undo_says_what_it_cannot_undo() {
-    let (one, two) = (conf(&[ONE], ""), conf(&[ONE, "ring0_addr: 10.0.0.2"], ""));
+    let one = conf(&[ONE], "");
+    let two = conf(&[ONE, "ring0_addr: 10.0.0.2"], "");
     let error = |before: &str, after: &str| undone(before, after, by_addresses()).unwrap_err();
     assert!(error(&two, &one).ends_with("`kubectl pvecm node add root@n2`"));
     assert!(error(&one, &two).ends_with("`kubectl pvecm node remove n2`"));

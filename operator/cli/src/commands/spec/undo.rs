@@ -118,7 +118,8 @@ impl Undo {
     }
 
     pub(super) fn between(before: &str, after: &str, hosts: &files::Facts) -> anyhow::Result<Self> {
-        let (old, new) = (Config::parse(before)?, Config::parse(after)?);
+        let old = Config::parse(before)?;
+        let new = Config::parse(after)?;
         let names = |config: &Config| {
             config.nodes.iter().map(|it| it.name.to_string()).collect::<BTreeSet<_>>()
         };

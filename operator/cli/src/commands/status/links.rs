@@ -114,7 +114,8 @@ impl LinksOutput {
     fn of(snapshot: &ClusterSnapshot, asked: &BTreeMap<String, i64>) -> anyhow::Result<Self> {
         let names = names(snapshot);
         let called = |id: i64| names.get(&id).cloned().unwrap_or_else(|| format!("node {id}"));
-        let (mut measured, mut duplicates) = (Vec::new(), Vec::new());
+        let mut measured = Vec::new();
+        let mut duplicates = Vec::new();
         for (id, host) in hosts(snapshot) {
             let Some(found) = answer_of(host, asked) else { continue };
             let from = called(id);

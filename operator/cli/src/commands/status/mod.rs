@@ -135,7 +135,8 @@ async fn watch(client: &Client, mut cluster: PveCluster, format: Format) -> anyh
     let name = cluster.name_any();
     let api: Api<Decoded<PveCluster>> =
         Api::namespaced(client.clone(), &cluster.namespace().unwrap_or_default());
-    let (mut printed, mut outage) = (Text::default(), None);
+    let mut printed = Text::default();
+    let mut outage = None;
     let mut states = pin!(watch_object(api, &name).default_backoff());
     loop {
         match timeout(LIVENESS_INTERVAL, states.next()).await {

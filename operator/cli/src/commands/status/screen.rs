@@ -62,7 +62,8 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>, copy: Option<String>) 
 
 /// The problems of the last 30 days.
 pub fn history(name: &str, listed: &[&Problem]) -> Text {
-    let (mut text, now) = (Text::default(), problems::now());
+    let mut text = Text::default();
+    let now = problems::now();
     let rows: Vec<_> = listed.iter().map(|problem| problems::history_row(problem, &now)).collect();
     if rows.is_empty() {
         text.verdict(name, Tone::Good, "no problem in the last 30 days");
@@ -98,7 +99,8 @@ pub fn overview(clusters: &[PveCluster], lacks_operator: bool) -> Text {
 fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static str, String)> {
     let mut facts = Vec::new();
     if let Some(change) = &status.change {
-        let (name, stages) = (&change.name, change.stages);
+        let name = &change.name;
+        let stages = change.stages;
         let position = match change.stage {
             0 => format!("{name}, not started"),
             stage => format!("{name}, stage {stage} of {stages}"),
@@ -149,7 +151,8 @@ fn state(status: &PveClusterStatus) -> Vec<(&'static str, String)> {
 }
 
 fn link_in_use(status: &PveClusterStatus) -> Option<String> {
-    let (link, offline) = (status.preferred_link?, offline_members(status));
+    let link = status.preferred_link?;
+    let offline = offline_members(status);
     let is_down = |fault: &LinkFault| {
         fault.number == link && fault.class == LinkClass::Broken && !offline.contains(&&*fault.to)
     };

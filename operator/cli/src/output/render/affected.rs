@@ -37,11 +37,13 @@ impl Files {
     }
 
     fn links(&self, observed: &ObservedCluster) -> Vec<String> {
-        let (old, mut lines) = (self.old.as_ref(), Vec::new());
+        let old = self.old.as_ref();
+        let mut lines = Vec::new();
         let mut numbers = self.new.links();
         numbers.extend(old.map(Config::links).unwrap_or_default());
         for link in numbers {
-            let (before, after) = (ends(old, link), ends(Some(&self.new), link));
+            let before = ends(old, link);
+            let after = ends(Some(&self.new), link);
             let gained = only_in(&after, &before);
             let has_new_options =
                 old.is_some_and(|old| old.link_options(link) != self.new.link_options(link));
@@ -60,7 +62,8 @@ impl Files {
     /// The address of the QDevice, if the stages add, alter or remove it and no node.
     fn changed_qdevice(&self) -> Option<&str> {
         let old = self.old.as_ref().filter(|old| old.nodes.len() == self.new.nodes.len())?;
-        let (before, after) = (old.quorum.device.as_ref(), self.new.quorum.device.as_ref());
+        let before = old.quorum.device.as_ref();
+        let after = self.new.quorum.device.as_ref();
         let [was, is] = [before, after].map(|it| it.map(|it| (&it.host, &it.algorithm)));
         after.or(before).filter(|_| was != is)?.host.as_deref()
     }
@@ -149,7 +152,8 @@ pub fn stage_summary(change: &PveChange, index: usize) -> Option<String> {
 
 /// The summary of a stored change, with its addresses.
 pub fn description(change: &PveChange) -> String {
-    let (plan, stages) = (&change.spec.plan, stages(change));
+    let plan = &change.spec.plan;
+    let stages = stages(change);
     let mut parts = vec![summary(&plan.summary, &stages)];
     parts.extend(addresses(&stages, plan.parent.is_none(), &ObservedCluster::default()));
     parts.join("; ")

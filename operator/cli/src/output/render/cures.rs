@@ -78,7 +78,8 @@ fn short_form(cure: &Cure) -> Option<ShortForm> {
 
 /// `typed` is the command whose plan is blocked. A flag is offered only if that command has it.
 pub fn advice(steps: &[Step], typed: &str) -> Advice {
-    let (mut cause, mut flags) = (String::new(), Vec::new());
+    let mut cause = String::new();
+    let mut flags = Vec::new();
     for step in steps {
         let Means::Edit(edit) = &step.means else {
             cause += &step.to_string();

@@ -132,7 +132,8 @@ fn facts(change: &PlanView, start: String, running: &RunningGuests) -> Text {
 
 fn rollback(change: &PlanView) -> Option<String> {
     let timeouts = || change.stages.iter().map(|stage| stage.confirm_timeout_secs);
-    let (shortest, longest) = (timeouts().min()?, timeouts().max()?);
+    let shortest = timeouts().min()?;
+    let longest = timeouts().max()?;
     let seconds =
         if shortest == longest { longest.to_string() } else { format!("{shortest} to {longest}") };
     Some(format!("if a host does not confirm a stage within {seconds} s"))

@@ -170,8 +170,8 @@ mod tests {
     fn a_reboot_has_the_command_that_dismisses_it() {
         let crash =
             json!({"code": "NodeCrashed", "severity": "Risk", "node": "n3", "headline": ""});
-        let (crash, mut text) =
-            (serde_json::from_value::<Problem>(crash).unwrap(), Text::default());
+        let crash = serde_json::from_value::<Problem>(crash).unwrap();
+        let mut text = Text::default();
         add_reboots(&mut text, [&crash]);
         let command = "kubectl pvecm accept NodeCrashed --node n3";
         assert!(text.to_string().contains(command), "{text}");
@@ -197,7 +197,8 @@ n3 is offline since 14:02 (6 min). It answers on no link, and its agent is silen
         };
         let mut cluster = fake::with_dead_node();
         cluster["status"]["problemHistory"] = json!([ended("2025-12-20"), ended("2025-11-20")]);
-        let (status, now) = (status(cluster), at("2026-01-01T14:03:00Z"));
+        let status = status(cluster);
+        let now = at("2026-01-01T14:03:00Z");
         let rows = history(&status, &now).into_iter().map(|it| history_row(it, &now).join(" | "));
         let expected = [
             "14:02 | not yet | 60 s | n3 is offline",

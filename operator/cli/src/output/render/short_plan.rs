@@ -10,7 +10,8 @@ use crate::output::{Text, Tone, label, terms};
 
 /// `known` has the remarks that hold without this edit too, and are left out.
 pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
-    let (mut text, mut facts) = (Text::default(), Vec::new());
+    let mut text = Text::default();
+    let mut facts = Vec::new();
     match answer.changes().count() {
         0 => {
             let tone = if answer.reason == reason::AS_WANTED { Tone::Good } else { Tone::Warning };

@@ -21,7 +21,8 @@ pub fn trial_facts(cluster: &PveCluster) -> Vec<(&'static str, String)> {
 
 /// Each entry that can hide a problem now, with the command that takes it back.
 pub fn accepted(cluster: &PveCluster) -> Vec<(AcceptedProblem, String)> {
-    let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
+    let name = cluster.name_any();
+    let namespace = cluster.namespace().unwrap_or_default();
     let mut accepted = Vec::new();
     for entry in cluster.spec.accepted().into_iter().filter(|it| !it.has_expired(Timestamp::now()))
     {

@@ -79,7 +79,8 @@ mod tests {
 
     #[test]
     fn the_ca_of_the_kubeconfig_is_added_to_the_published_one_once() {
-        let (cluster, proxy) = (vec![1; 100], vec![2; 100]);
+        let cluster = vec![1; 100];
+        let proxy = vec![2; 100];
         let published = encode(std::slice::from_ref(&cluster));
         assert_eq!(combine(std::slice::from_ref(&cluster), &published).unwrap(), published);
         let both = combine(std::slice::from_ref(&proxy), &published).unwrap();

@@ -306,7 +306,8 @@ impl Session {
         for part in parts {
             self.stdin.write_all(part).await?;
         }
-        let (mut reply, mut line) = (Reply::default(), Vec::new());
+        let mut reply = Reply::default();
+        let mut line = Vec::new();
         while self.stdout.read_until(b'\n', &mut line).await? > 0 {
             // Other lines come from the start-up files of root's shell.
             match String::from_utf8_lossy(&line).trim_end().strip_prefix("pvecm: ") {
@@ -347,8 +348,9 @@ async fn collect(
     destination: Destination,
     is_logging_in: Arc<AtomicBool>,
 ) -> String {
-    let (mut reader, mut bytes, mut shown) =
-        (BufReader::new(stderr.take(MAX_OUTPUT)), Vec::new(), 0);
+    let mut reader = BufReader::new(stderr.take(MAX_OUTPUT));
+    let mut bytes = Vec::new();
+    let mut shown = 0;
     // After a read error, the output so far is still the best explanation.
     while reader.read_until(b'\n', &mut bytes).await.is_ok_and(|count| count > 0) {
         let line = String::from_utf8_lossy(&bytes[std::mem::replace(&mut shown, bytes.len())..]);

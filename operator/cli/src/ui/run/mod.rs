@@ -153,7 +153,8 @@ impl Runs {
         let (sender, events) = mpsc::unbounded_channel();
         let user = PageUser { name, command, events: sender };
         thread::Builder::new().stack_size(STACK_BYTES).spawn(move || user.carry_out(task))?;
-        let (started, entries) = (Timestamp::now(), Vec::new());
+        let started = Timestamp::now();
+        let entries = Vec::new();
         let first = Transcript { id, cluster, action, started, entries, phase: Phase::Working };
         let (record, transcript) = watch::channel(first);
         let (input, inputs) = mpsc::channel(4);

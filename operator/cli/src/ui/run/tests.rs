@@ -16,7 +16,8 @@ fn start(
     login: &str,
     task: impl AsyncFnOnce() -> anyhow::Result<Verdict> + Send + 'static,
 ) -> Result<u64, NotStarted> {
-    let (user, command) = (login.to_owned(), format!("command of {login}"));
+    let user = login.to_owned();
+    let command = format!("command of {login}");
     runs.start(
         login,
         Job { cluster: String::new(), action: Kind::Repair.into(), user, command },
@@ -99,7 +100,8 @@ async fn the_commands_and_their_output_are_limited() {
 #[tokio::test]
 async fn a_stopped_task_goes_no_further_whether_it_waits_or_asks() {
     for asks in [false, true] {
-        let (runs, (went_on, outcome)) = (Runs::default(), oneshot::channel());
+        let runs = Runs::default();
+        let (went_on, outcome) = oneshot::channel();
         let task = async move || {
             if asks {
                 user::confirm("Go?")?;
@@ -121,8 +123,8 @@ async fn a_task_that_panics_or_blocks_does_not_hold_up_the_next() {
     let runs = Runs::default();
     start(&runs, "anna", async || panic!("on purpose")).unwrap();
     assert!(lines_at(&runs, "anna", Phase::Unfinished).await[0].contains("crashed"));
-    let ((_release, blocked), (begun, has_begun)) =
-        (std::sync::mpsc::channel(), oneshot::channel());
+    let (_release, blocked) = std::sync::mpsc::channel();
+    let (begun, has_begun) = oneshot::channel();
     let blocks = async move || {
         begun.send(()).unwrap();
         Ok(blocked.recv()?)
@@ -138,7 +140,8 @@ async fn a_task_that_panics_or_blocks_does_not_hold_up_the_next() {
 #[tokio::test]
 async fn a_button_gives_the_page_its_plan_and_its_question_as_data() {
     let cluster = fake::reported("WaitingForApproval", "Quorate");
-    let (runs, server) = (Runs::default(), fake::server(&[cluster, fake::change(7, "Outage")]));
+    let runs = Runs::default();
+    let server = fake::server(&[cluster, fake::change(7, "Outage")]);
     let shared = server.clone();
     let task = async move || {
         let client = Some(GivenClient(fake::client(&shared)));

@@ -22,7 +22,8 @@ use crate::ui::action::{Action, Kind};
 use crate::ui::page::View;
 
 pub fn form(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, action: &Action) -> Markup {
-    let (kind, nodes) = (action.kind, &snapshot.cluster.spec.nodes);
+    let kind = action.kind;
+    let nodes = &snapshot.cluster.spec.nodes;
     let needs_node = matches!(kind, Kind::Away | Kind::Back | Kind::BeginMaintenance);
     let has_node = nodes.iter().any(|node| action.field("node") == Some(&node.name));
     let is_connected = |node: &Node| {
@@ -115,7 +116,8 @@ fn effect(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
 fn networks(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
     let mut free = shared_networks(&snapshot.observed());
     free.retain(|network| link_in(&snapshot.cluster, network).is_none());
-    let (given, interface) = (action.field("network"), action.field("interface"));
+    let given = action.field("network");
+    let interface = action.field("interface");
     let chosen = free.iter().find(|it| given == Some(&it.to_string()) && interface.is_none());
     let is_other = free.is_empty() || chosen.is_none() && given.or(interface).is_some();
     html! {

@@ -25,7 +25,8 @@ const MOST_LINKS: usize = 8;
 
 /// `link` selects the matrix of a large cluster.
 pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, link: Option<i32>) -> Markup {
-    let (id, cluster) = (buttons.id, &snapshot.cluster);
+    let id = buttons.id;
+    let cluster = &snapshot.cluster;
     let is_change_on_top = buttons.are_shown() && decisions::waiting_change(snapshot).is_some();
     let Some(status) = cluster.reported() else { return problems::attention(buttons, cluster) };
     let mesh = Mesh::of(snapshot);

@@ -44,7 +44,8 @@ pub fn view(topology: &Topology, failures: Option<&Asked>) -> Markup {
 
 fn legend(link: &Link, failures: Option<&Asked>) -> Markup {
     let cut = failures.map(|asked| checkbox("cut", &link.key(), &asked.cut));
-    let (name, network) = (format!("Link {}", link.number), link.network.as_deref());
+    let name = format!("Link {}", link.number);
+    let network = link.network.as_deref();
     html! { li id=(link.key()) { (part(&name, network.unwrap_or_default(), link.state, cut)) } }
 }
 

@@ -14,7 +14,8 @@ use crate::ui::topology::Topology;
 /// Shows a file, even one that corosync refuses.
 pub fn view(text: &str) -> Markup {
     let document = Document::parse(text.as_bytes());
-    let (overview, findings) = (Overview::of(&document), lint(&document, &Reader::TODAY));
+    let overview = Overview::of(&document);
+    let findings = lint(&document, &Reader::TODAY);
     let topology = Topology::of_file(&overview);
     html! {
         div.columns {

@@ -111,7 +111,8 @@ fn matrix(mesh: &Mesh<'_>, link: i32) -> Markup {
 }
 
 fn row(mesh: &Mesh<'_>, from: &Member<'_>, link: i32, is_dense: bool) -> Markup {
-    let (faults, mut measured) = (from.faults(link), from.measurements(link));
+    let faults = from.faults(link);
+    let mut measured = from.measurements(link);
     // The latency of a path that broke after the measurement would suggest that it works.
     measured.retain(|peer, _| faults.get(peer).is_none_or(|one| one.class != LinkClass::Broken));
     html! {

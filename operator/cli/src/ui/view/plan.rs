@@ -111,7 +111,8 @@ pub fn warnings(ShownPlan { plan, detail }: &ShownPlan) -> Vec<String> {
         Detail::Stages { .. } => &[],
         Detail::Blocked { .. } => return Vec::new(),
     };
-    let (mut lines, mut last_label) = (Vec::new(), "");
+    let mut lines = Vec::new();
+    let mut last_label = "";
     for (label, text) in short_plan::warnings(plan, known) {
         last_label = if label.is_empty() { last_label } else { label };
         lines.push(if last_label == WARNING { text } else { format!("{last_label}: {text}") });

@@ -64,7 +64,8 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, run: Option<&Trans
     };
     let screen = Screen::of(&run.entries);
     let changes = if screen.is_answered { snapshot.changes.as_slice() } else { &[] };
-    let (warnings, state) = (screen.warnings(), state(&run.phase));
+    let warnings = screen.warnings();
+    let state = state(&run.phase);
     let has_log = run.entries.iter().any(|entry| matches!(entry, Entry::Progress(_)));
     html! {
         section.card #run {
@@ -95,7 +96,8 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, run: Option<&Trans
 
 fn controls(buttons: Buttons<'_>, run: &Transcript, screen: &Screen<'_>) -> Markup {
     let address = |view| buttons.id.page(view).href();
-    let (own, kind) = (address(View::Run { id: run.id }), run.action.kind);
+    let own = address(View::Run { id: run.id });
+    let kind = run.action.kind;
     let is_about_plan = !screen.is_answered && screen.plan.is_some_and(|it| !it.plan.stopped);
     html! {
         @match &run.phase {

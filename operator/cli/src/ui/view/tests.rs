@@ -115,8 +115,8 @@ fn text_from_hosts_and_addresses_stays_text() {
     text.line(HOSTILE);
     text.facts(&[(HOSTILE, format!("`{HOSTILE}`"))]);
     let replies = Replies::OneOf(vec![HOSTILE.to_owned()]);
-    let (entries, phase) =
-        (vec![Entry::Text(text)], Phase::Asking(Question { text: HOSTILE.to_owned(), replies }));
+    let entries = vec![Entry::Text(text)];
+    let phase = Phase::Asking(Question { text: HOSTILE.to_owned(), replies });
     let run = crate::ui::run::Transcript {
         id: 1,
         cluster: String::new(),

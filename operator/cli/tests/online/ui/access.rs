@@ -38,7 +38,8 @@ fn the_token_is_exchanged_for_a_cookie_that_other_local_servers_do_not_get() {
 #[test]
 fn a_request_without_the_token_or_with_that_of_another_run_is_refused() {
     let [setup, other] = [(); 2].map(|()| Setup::new(fixture::objects(3, 2)));
-    let (ui, host) = (&setup.ui, setup.ui.host_header());
+    let ui = &setup.ui;
+    let host = setup.ui.host_header();
     for path in ["/", "/?token=", &other.ui.printed, &ui.printed[..ui.printed.len() - 1]] {
         let response = ui.send("GET", path, &[&host]);
         assert_eq!((response.status, response.header("set-cookie")), (403, ""), "{path}");
@@ -55,7 +56,8 @@ fn a_foreign_host_is_refused_even_with_the_cookie_or_the_token() {
     let setup = Setup::new(fixture::objects(3, 2));
     let ui = &setup.ui;
     for name in ["site.example", "127.0.0.1.site.example", "site.example@localhost", "10.0.0.1"] {
-        let (host, origin) = (format!("Host: {name}"), format!("Origin: http://{name}"));
+        let host = format!("Host: {name}");
+        let origin = format!("Origin: http://{name}");
         assert_refused(&setup, &[&host, &origin, &ui.cookie], "only as 127.0.0.1 or localhost");
         assert_eq!(ui.send("GET", &ui.printed, &[&host]).status, 403);
     }
@@ -67,7 +69,8 @@ fn a_foreign_host_is_refused_even_with_the_cookie_or_the_token() {
 #[test]
 fn a_foreign_origin_and_a_form_without_one_are_refused_even_with_the_cookie() {
     let setup = Setup::new(fixture::objects(3, 2));
-    let (ui, host) = (&setup.ui, setup.ui.host_header());
+    let ui = &setup.ui;
+    let host = setup.ui.host_header();
     let form = "Content-Type: application/x-www-form-urlencoded";
     for origin in ["https://site.example", "http://127.0.0.1:1", "null"] {
         let origin = format!("Origin: {origin}");

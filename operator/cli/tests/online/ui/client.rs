@@ -35,7 +35,8 @@ impl Ui {
         BufReader::new(process.stdout.take().unwrap()).read_line(&mut url).unwrap();
         let url = url.trim().strip_prefix("http://").expect("ui prints its address");
         let (host, printed) = url.split_at(url.find('/').unwrap());
-        let (host, printed) = (host.to_owned(), printed.to_owned());
+        let host = host.to_owned();
+        let printed = printed.to_owned();
         let mut ui = Self { process, host, printed, prefix: String::new(), cookie: String::new() };
         let entry = ui.send("GET", &ui.printed, &[&ui.host_header()]);
         entry.header("location").rsplit_once('/').unwrap().0.clone_into(&mut ui.prefix);

@@ -82,7 +82,8 @@ impl Size {
             let cidr = format!("10.{link}.0.{id}/24");
             json!({"interface": format!("eth{link}"), "cidr": cidr})
         };
-        let (name, file) = (format!("n{id}"), self.file(7, ""));
+        let name = format!("n{id}");
+        let file = self.file(7, "");
         let status = json!({
             "hostname": name, "cluster": {"name": "prod", "uid": "u-1"},
             "conditions": [condition("Connected", "True", "HeartbeatFresh")],

@@ -90,7 +90,8 @@ fn a_past_change_has_its_diff_although_no_host_has_the_old_file() {
 
 #[test]
 fn a_failing_api_server_is_reported_and_the_updates_resume() {
-    let (objects, is_down) = (fixture::objects(3, 2), Arc::new(AtomicBool::new(false)));
+    let objects = fixture::objects(3, 2);
+    let is_down = Arc::new(AtomicBool::new(false));
     let fails = Arc::clone(&is_down);
     let server = Server::start(move |request| {
         if fails.load(Ordering::SeqCst) {

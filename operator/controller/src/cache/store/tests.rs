@@ -49,14 +49,16 @@ async fn deleting_a_cluster_triggers_its_hosts() {
     let host: PveHost = serde_json::from_value(object("PveHost", "n1", claim)).unwrap();
     let gone = object("PveCluster", "prod", serde_json::json!({}));
     let gone: PveCluster = serde_json::from_value(gone).unwrap();
-    let (clusters, (mut asked, hosts)) = (crate::queue::Queue::new().1, crate::queue::Queue::new());
+    let clusters = crate::queue::Queue::new().1;
+    let (mut asked, hosts) = crate::queue::Queue::new();
     let news = Notifiers { clusters, hosts, beats: Arc::new(Heartbeats::default()) };
     let (_stores, mut intakes) = intakes(1, &news);
     let Intake { mut clusters, mut hosts, .. } = intakes.remove(0);
     clusters.take(Event::Apply(gone.clone()));
     hosts.take(Event::Apply(host));
     assert_eq!(asked.asked().await.unwrap().0, HostKey::new("pve", "n1"));
-    let (mut edited, mut another) = (gone.clone(), gone);
+    let mut edited = gone.clone();
+    let mut another = gone;
     edited.metadata.generation = Some(2);
     another.metadata.uid = Some("u-2".to_owned());
     let events = [Event::Apply(edited), Event::InitApply(another.clone()), Event::Delete(another)];
@@ -78,8 +80,8 @@ async fn releasing_a_host_triggers_its_former_cluster() {
     };
     let (mut asked, clusters) = crate::queue::Queue::new();
     let (_stores, mut intakes) = intakes(1, &Notifiers { clusters, ..nowhere() });
-    let (claimed, free) =
-        (serde_json::json!({"cluster": {"name": "prod", "uid": "u-1"}}), serde_json::json!({}));
+    let claimed = serde_json::json!({"cluster": {"name": "prod", "uid": "u-1"}});
+    let free = serde_json::json!({});
     for (status, triggers) in [(claimed, true), (free.clone(), true), (free, false)] {
         intakes[0].hosts.take(host(status));
         let next = tokio::time::timeout(Duration::from_secs(1), asked.asked()).await;
@@ -119,7 +121,8 @@ async fn deleting_or_renaming_a_cluster_triggers_the_clusters_with_its_name() {
 }
 
 fn nowhere() -> Notifiers {
-    let (clusters, hosts) = (crate::queue::Queue::new().1, crate::queue::Queue::new().1);
+    let clusters = crate::queue::Queue::new().1;
+    let hosts = crate::queue::Queue::new().1;
     Notifiers { clusters, hosts, beats: Arc::new(Heartbeats::default()) }
 }
 

@@ -53,7 +53,8 @@ impl Reader<'_> {
 
     /// Reads a PveCluster of the namespace.
     pub async fn cluster(self, name: &str) -> Result<Option<Arc<PveCluster>>, ApiError> {
-        let (namespace, context) = (&self.key.namespace, self.context);
+        let namespace = &self.key.namespace;
+        let context = self.context;
         match self.source {
             ReadFrom::Cache => Ok(context.stores.cluster(&ClusterKey::new(namespace, name))),
             ReadFrom::Live => Ok(context.access.get(namespace, name).await?.map(Arc::new)),

@@ -143,7 +143,8 @@ fn ready(
     if let Some((node, absence)) =
         absent.first().and_then(|node| Some((node, node.absence.as_ref()?)))
     {
-        let (name, because) = (&node.name, &absence.because);
+        let name = &node.name;
+        let because = &absence.because;
         let (reason, what) = match absence.kind {
             AbsenceKind::Away => (
                 Reason::Blocker(Blocker::HostAway),
@@ -215,7 +216,8 @@ fn hosts_connected(seen: &Observation) -> Draft {
         found.map(|(name, _)| name).filter(move |name| !seen.is_former_member(name))
     };
     let named = |wanted| hosts(wanted).map(HostName::as_str).collect::<Vec<_>>().join(", ");
-    let (silent, unknown) = (named(Liveness::Silent), named(Liveness::Unknown));
+    let silent = named(Liveness::Silent);
+    let unknown = named(Liveness::Unknown);
     let is_known = |name: &&HostName| {
         seen.state.observed.hosts.get(*name).is_some_and(|view| view.declared_away().is_some())
     };
@@ -278,7 +280,8 @@ fn named(first: impl Iterator<Item = String>, all: usize) -> String {
 
 /// The `Drifted` condition. Its message names the keys and hosts.
 fn drifted(facts: &Facts<'_>) -> Draft {
-    let (drift, view) = (facts.drift, &facts.seen.state.observed);
+    let drift = facts.drift;
+    let view = &facts.seen.state.observed;
     if !view.hosts.is_empty() && view.current().next().is_none() {
         return Draft::new(
             kind::DRIFTED,

@@ -299,8 +299,8 @@ fn preferred_link(config: &Config) -> Option<i32> {
 fn met(cluster: &PveCluster, seen: &Observation, decision: &NextStep) -> Option<SpecMet> {
     let is_so = decision.status.is_settled() && seen.state.open.is_none();
     let now = is_so.then(|| {
-        let (generation, file) =
-            (cluster.metadata.generation?, seen.state.observed.file_in_force()?);
+        let generation = cluster.metadata.generation?;
+        let file = seen.state.observed.file_in_force()?;
         let spec = serde_json::to_string(&cluster.spec).ok();
         let spec = spec.filter(|json| json.len() <= SpecMet::LONGEST_SPEC);
         Some(SpecMet { generation, config_digest: file.digest.to_string(), spec })

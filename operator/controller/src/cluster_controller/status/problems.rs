@@ -105,8 +105,8 @@ impl Problems {
         let mut awaits_trials = trials::are_running(seen) && !is_changing;
         let mut pending = Vec::new();
         for problem in &found {
-            let (before, age) =
-                (stored.remove(&problem.key()), onsets.age(&onset_key(problem), now.monotonic));
+            let before = stored.remove(&problem.key());
+            let age = onsets.age(&onset_key(problem), now.monotonic);
             let left = problem.delay(is_changing).saturating_sub(age);
             if before.is_some() || left.is_zero() {
                 // A new fault may be the cause of that failure, and then replaces it.

@@ -10,7 +10,8 @@ const NOT_LOADED: &str = "ValidatingAdmissionPolicy 'pvecm-operator-rollout' den
 
 /// Handles twelve consecutive denials with this message, and returns the retry delays.
 pub(super) async fn delays_after_denials(server: &Shared, message: &str) -> Vec<Option<Duration>> {
-    let (key, context) = (ClusterKey::new("pve", "prod"), context(server, Leadership::always()));
+    let key = ClusterKey::new("pve", "prod");
+    let context = context(server, Leadership::always());
     let source = kube::Error::Api(serde_json::from_value(status(422, message)).unwrap()).into();
     let error = Error::Apply(ApplyError::Access { doing: "release a stage", source });
     let mut delays = Vec::new();

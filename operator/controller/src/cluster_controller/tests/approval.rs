@@ -33,7 +33,9 @@ async fn the_request_leaves_a_change_that_starts_is_held_or_is_superseded() {
     let approve = |server: &Shared| {
         edit(server, "pvechanges/prod-42", |change| change["spec"]["approved"] = json!(true));
     };
-    let (started, held, superseded) = (waiting().await, waiting().await, waiting().await);
+    let started = waiting().await;
+    let held = waiting().await;
+    let superseded = waiting().await;
     approve(&started);
     approve(&held);
     edit(&held, "pvehosts/n1", |host| host["spec"]["paused"] = json!(true));

@@ -208,7 +208,8 @@ async fn keeps_the_status_until_the_witness_heartbeat_is_known() {
         pass(&server).await;
     }
     let context = context(&server, Leadership::always());
-    let (key, lease) = (HostKey::new("pve", "w1"), lease());
+    let key = HostKey::new("pve", "w1");
+    let lease = lease();
     context.beats.forget(&key);
     context.beats.saw(&key, &lease, true);
     server.lock().unwrap().writes.clear();

@@ -102,7 +102,8 @@ async fn extreme_values_stop_no_other_cluster_and_an_unreadable_object_is_named(
         let conditions = status["conditions"].to_string();
         assert!(!conditions.contains(reason::INTERNAL_ERROR), "seed {seed}: {bad}");
         if is_unreadable(bad) {
-            let (kind, name) = (bad["kind"].as_str().unwrap(), &bad["metadata"]["name"]);
+            let kind = bad["kind"].as_str().unwrap();
+            let name = &bad["metadata"]["name"];
             let name = format!("{kind} {}", name.as_str().unwrap());
             assert!(conditions.replace("pve/", "").contains(&name), "seed {seed}: {conditions}");
             let creates = format!("POST {GROUP}/pvechanges");

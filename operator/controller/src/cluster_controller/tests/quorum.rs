@@ -95,7 +95,8 @@ async fn uses_the_reported_votes_if_they_differ_from_the_configuration() {
 /// no longer has it, which is a deadlock.
 #[tokio::test]
 async fn requests_a_configuration_again_when_no_change_contains_it() {
-    let (server, text) = (running("", [2, 2, 2], &[]), text(2, ""));
+    let server = running("", [2, 2, 2], &[]);
+    let text = text(2, "");
     edit(&server, "pveclusters/prod", |cluster| cluster["spec"]["rollout"] = json!({}));
     let claim = |known: Value| {
         edit(&server, "pvehosts/n1", |host| {
@@ -116,7 +117,8 @@ async fn requests_a_configuration_again_when_no_change_contains_it() {
 /// from a spec edit.
 #[tokio::test]
 async fn records_the_last_synced_generation_and_configuration() {
-    let (server, text) = (running("", [2, 2, 2], &[]), text(2, ""));
+    let server = running("", [2, 2, 2], &[]);
+    let text = text(2, "");
     edit(&server, "pvehosts/n2", |host| {
         host["status"]["addresses"] = json!([{"interface": "eth0", "cidr": "10.0.0.2/24"}]);
     });

@@ -126,7 +126,8 @@ fn change(server: &Shared) -> PveChangeStatus {
 
 /// A change that imports the Secret's current content.
 async fn under_way() -> (Shared, Identity) {
-    let (server, key) = (lent(), Identity::generate());
+    let server = lent();
+    let key = Identity::generate();
     put(&server, BUNDLE);
     let Some(SecretView::Usable(authority)) = seen(&server).await.state.observed.secret else {
         panic!()
@@ -194,7 +195,8 @@ async fn an_encryption_error_names_the_host() {
     };
     edit(&server, "pvechanges/prod-42", stages);
     confirmed(&server, 1);
-    let (seen, context) = (seen(&server).await, context(&server, Leadership::always()));
+    let seen = seen(&server).await;
+    let context = context(&server, Leadership::always());
     let effect = seen.state.decide().effect.unwrap();
     let why = apply(effect, &seen, &context.access).await.unwrap_err().to_string();
     assert!(why.starts_with("cannot encrypt the Secret for n1"), "{why}");

@@ -105,7 +105,8 @@ async fn a_failed_trial_stays_in_the_table_although_its_cause_is_accepted() {
     assert_eq!(summary.unwrap(), "1 passed, 1 failed, 8 not yet known");
     pass(&server).await;
     let claim = |name| object::<PveHost>(&server, name).unwrap().status.unwrap().cluster.unwrap();
-    let (n2, n3) = (claim("pvehosts/n2"), claim("pvehosts/n3"));
+    let n2 = claim("pvehosts/n2");
+    let n3 = claim("pvehosts/n3");
     assert_eq!((n2.failed_trials.len(), n3.failed_trials.len(), n3.accepted.len()), (1, 0, 1));
 }
 

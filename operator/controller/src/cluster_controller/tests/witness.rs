@@ -334,7 +334,8 @@ async fn does_not_reject_a_certificate_that_live_nodes_use() {
 #[tokio::test]
 async fn rejects_a_listed_dead_node_once_the_others_have_left_the_witness() {
     let refused = async |device: &str, is_heard: bool| {
-        let (server, text) = (widowed(), quorum::text(2, device));
+        let server = widowed();
+        let text = quorum::text(2, device);
         edit(&server, "pvehosts/n1", |host| {
             host["status"]["files"]["pmxcfs"] =
                 json!({"version": 3, "digest": digest(&text), "text": text});

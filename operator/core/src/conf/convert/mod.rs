@@ -130,7 +130,8 @@ fn numbered_interfaces<'a>(
     let mut found: Vec<(u32, SectionView<'a>)> = Vec::new();
     let totem = document.root().sections("totem");
     for section in totem.flat_map(|totem| totem.sections("interface")) {
-        let (line, ring) = (section.line(), steps::ring_of(&section));
+        let line = section.line();
+        let ring = steps::ring_of(&section);
         if found.iter().any(|(other, _)| *other == ring) {
             return Err(ConvertError::RingTwice { line, ring });
         }
@@ -190,16 +191,20 @@ fn remarks(old: &Settings, is_on_knet: bool, converted: &Document) -> Vec<String
     let new = Settings::of(converted);
     let mut remarks = rollout_notes(old.dialect, is_on_knet);
     let mut note = |text: String| remarks.push(text);
-    let (before, after) = (Timers::of(old), Timers::of(&new));
+    let before = Timers::of(old);
+    let after = Timers::of(&new);
     if before.token_millis.is_default && before.token_millis != after.token_millis {
-        let (old, new) = (before.token_millis.value, after.token_millis.value);
+        let old = before.token_millis.value;
+        let new = after.token_millis.value;
         note(format!("token is not set, and its default changes from {old} to {new} ms"));
     }
-    let (token, consensus) = (after.token_effective_millis, after.consensus_millis.value);
+    let token = after.token_effective_millis;
+    let consensus = after.consensus_millis.value;
     if consensus < token {
         note(format!("consensus ({consensus} ms) is shorter than the token timeout ({token} ms)"));
     }
-    let (before, after) = (Encryption::of(old), Encryption::of(&new));
+    let before = Encryption::of(old);
+    let after = Encryption::of(&new);
     if after.is_plain() {
         note(
             "traffic stays unencrypted; to encrypt it, set `secauth: on` and install the same \

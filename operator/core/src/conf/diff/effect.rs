@@ -41,7 +41,8 @@ impl Context {
     }
 
     fn votes(&self) -> String {
-        let (old, new) = (&self.old_votes, &self.new_votes);
+        let old = &self.old_votes;
+        let new = &self.new_votes;
         format!(
             "expected votes change from {} to {} (quorum: {}) at the reload",
             old.expected.value, new.expected.value, new.needed
@@ -56,7 +57,8 @@ pub(super) fn change(what: What, context: &Context) -> Change {
 
 pub(super) fn text_only() -> Change {
     let consequence = "corosync ignores this; Proxmox VE drops comments when it rewrites the file";
-    let (what, takes_effect) = (What::TextOnly, TakesEffect::Never);
+    let what = What::TextOnly;
+    let takes_effect = TakesEffect::Never;
     Change { summary: what.to_string(), what, takes_effect, consequence: consequence.to_owned() }
 }
 

@@ -33,9 +33,11 @@ fn matched<'a>(sides: &Sides<'a>) -> Vec<(&'a NodeSettings, &'a NodeSettings)> {
     let ids = |nodes: &'a [NodeSettings]| -> BTreeSet<u32> {
         nodes.iter().filter_map(NodeSettings::id).collect()
     };
-    let (old_ids, new_ids) = (ids(&sides.old.nodes), ids(&sides.new.nodes));
+    let old_ids = ids(&sides.old.nodes);
+    let new_ids = ids(&sides.new.nodes);
     // A node whose ID exists in both files is matched by ID only, never by name.
-    let (mut by_id, mut by_label) = (BTreeMap::new(), BTreeMap::new());
+    let mut by_id = BTreeMap::new();
+    let mut by_label = BTreeMap::new();
     for node in &sides.new.nodes {
         match node.id().filter(|id| old_ids.contains(id)) {
             Some(id) => by_id.entry(id).or_insert_with(VecDeque::new).push_back(node),
@@ -74,7 +76,8 @@ impl Found<'_> {
         }
         for (old, new) in pairs {
             if old.id() != new.id() {
-                let (from, to) = (old.id(), new.id());
+                let from = old.id();
+                let to = new.id();
                 self.push(What::NodeIdChanged { node: new.label(), from, to });
             }
             let path = format!("nodelist.node[{}]", old.label());
@@ -85,7 +88,8 @@ impl Found<'_> {
     }
 
     fn links(&mut self, sides: &Sides<'_>, pairs: &Pairs<'_>) {
-        let (old_links, new_links) = (sides.old.links(), sides.new.links());
+        let old_links = sides.old.links();
+        let new_links = sides.new.links();
         for link in new_links.difference(&old_links) {
             let address = |node: &NodeSettings| {
                 Some((node.label(), (*node.addresses().get(link)?).to_owned()))
@@ -100,7 +104,8 @@ impl Found<'_> {
         for link in old_links.intersection(&new_links) {
             for (old, new) in pairs {
                 let of = |node: &NodeSettings| node.addresses().get(link).map(|a| (*a).to_owned());
-                let (from, to) = (of(old), of(new));
+                let from = of(old);
+                let to = of(new);
                 if from != to {
                     self.push(What::AddressChanged { node: new.label(), link: *link, from, to });
                 }
@@ -110,8 +115,10 @@ impl Found<'_> {
 
     /// Compares the options of remaining links, and of interface sections without a link.
     fn interfaces(&mut self, sides: &Sides<'_>) {
-        let (old, new) = (&sides.old.interfaces, &sides.new.interfaces);
-        let (old_links, new_links) = (sides.old.links(), sides.new.links());
+        let old = &sides.old.interfaces;
+        let new = &sides.new.interfaces;
+        let old_links = sides.old.links();
+        let new_links = sides.new.links();
         let none = Keys::new();
         let numbers: BTreeSet<u32> = old.keys().chain(new.keys()).copied().collect();
         for link in numbers {
@@ -119,14 +126,15 @@ impl Found<'_> {
                 continue;
             }
             let path = format!("totem.interface[{link}]");
-            let (before, after) =
-                (old.get(&link).unwrap_or(&none), new.get(&link).unwrap_or(&none));
+            let before = old.get(&link).unwrap_or(&none);
+            let after = new.get(&link).unwrap_or(&none);
             self.keys(&path, before, after, |key| NUMBERS.contains(&key));
         }
     }
 
     fn transport(&mut self, sides: &Sides<'_>) {
-        let (from, to) = (transport(sides.old), transport(sides.new));
+        let from = transport(sides.old);
+        let to = transport(sides.new);
         if from != to {
             self.push(What::TransportChanged { from, to });
         }
@@ -148,7 +156,8 @@ impl Found<'_> {
     }
 
     fn others(&mut self, sides: &Sides<'_>) {
-        let (old, new) = (&sides.old.others, &sides.new.others);
+        let old = &sides.old.others;
+        let new = &sides.new.others;
         let none = Keys::new();
         let places: BTreeSet<&Place> = old.keys().chain(new.keys()).collect();
         let encryption = Encryption::of(sides.old) != Encryption::of(sides.new);
@@ -156,8 +165,8 @@ impl Found<'_> {
             place.section == "totem" && (key == "transport" || encryption && CRYPTO.contains(&key))
         };
         for place in places {
-            let (before, after) =
-                (old.get(place).unwrap_or(&none), new.get(place).unwrap_or(&none));
+            let before = old.get(place).unwrap_or(&none);
+            let after = new.get(place).unwrap_or(&none);
             self.keys(&place.to_string(), before, after, |key| own(place, key));
         }
     }
@@ -167,7 +176,8 @@ impl Found<'_> {
         let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
         for name in names.into_iter().filter(|name| !is_own(name)) {
             let value = |keys: &Keys| keys.get(name).map(|written| written.value.clone());
-            let (from, to) = (value(old), value(new));
+            let from = value(old);
+            let to = value(new);
             if from != to {
                 let key = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
                 self.push(What::Key { key, from, to });

@@ -56,7 +56,8 @@ impl Sides<'_> {
 
     /// Warns if only new, unverified links would remain (corosync.md 6.3, 13.8).
     fn lost_links(&self) -> Option<String> {
-        let (old, new) = (self.old.links(), self.new.links());
+        let old = self.old.links();
+        let new = self.new.links();
         let none_stays = !old.is_empty() && !new.is_empty() && old.is_disjoint(&new);
         none_stays.then(|| {
             "all links are replaced at once, before the new ones are known to work; add the new \
@@ -98,7 +99,8 @@ impl Sides<'_> {
     /// (corosync.md 6.2).
     fn token_change(&self) -> Option<String> {
         let effective = |settings| Timers::of(settings).token_effective_millis;
-        let (old, new) = (effective(self.old), effective(self.new));
+        let old = effective(self.old);
+        let new = effective(self.new);
         (old != new).then(|| {
             format!(
                 "the token timeout, after which a node failure is detected, changes from {old} to \
@@ -110,7 +112,8 @@ impl Sides<'_> {
     /// Warns if the file changes without a higher `config_version` (pve.md 9.19, corosync.md 9.2).
     fn version(&self, changes: &[Change]) -> Option<String> {
         let version = |settings: &Settings| settings.number("totem", "config_version");
-        let (old, new) = (version(self.old)?, version(self.new)?);
+        let old = version(self.old)?;
+        let new = version(self.new)?;
         if changes.is_empty() || new > old {
             return None;
         }

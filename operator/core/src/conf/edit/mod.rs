@@ -235,9 +235,11 @@ pub fn set_totem(document: &Document, options: &TotemOptions) -> Result<Document
 pub fn set_logging(document: &Document, options: &LoggingOptions) -> Result<Document, EditError> {
     let pairs = options.pairs();
     let mut sections = document.root().sections(logging::SECTION);
-    let (first, second) = (sections.next(), sections.next());
+    let first = sections.next();
+    let second = sections.next();
     if let Some(second) = second {
-        let (line, section) = (second.line(), logging::SECTION.to_owned());
+        let line = second.line();
+        let section = logging::SECTION.to_owned();
         return Err(ConfError::RepeatedSection { line, section }.into());
     }
     if first.is_none() && !pairs.is_empty() {

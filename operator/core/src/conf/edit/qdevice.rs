@@ -14,7 +14,8 @@ use crate::conf::text::line_end;
 /// Adds a QDevice, or updates the existing or suspended one and keeps its other keys.
 pub fn set_device(document: &Document, device: &QuorumDevice) -> Result<Document, EditError> {
     Config::borrow(document)?;
-    let (quorum, own) = (SectionPath::top("quorum"), path());
+    let quorum = SectionPath::top("quorum");
+    let own = path();
     let net = own.clone().child("net", 0);
     let pairs = device.pairs();
     let (of_net, of_device): (Vec<_>, Vec<_>) =

@@ -48,7 +48,8 @@ fn is_path(known: &str, path: &str) -> bool {
     if !known.as_bytes().contains(&b'*') {
         return known == path;
     }
-    let (mut known, mut steps) = (known.split('.'), path.split('.'));
+    let mut known = known.split('.');
+    let mut steps = path.split('.');
     loop {
         match (known.next(), steps.next()) {
             (None, None) => return true,

@@ -333,7 +333,8 @@ fn check_crypto(facts: &Facts<'_, '_>, report: &mut Report) {
     let stored = facts.stored;
     let is_on = stored.text("totem.secauth") != Some(b"off");
     let effective = |name: &str| stored.get(name).map_or(is_on, |entry| entry.text != b"none");
-    let (cipher, hash) = (effective("totem.crypto_cipher"), effective("totem.crypto_hash"));
+    let cipher = effective("totem.crypto_cipher");
+    let hash = effective("totem.crypto_hash");
     if cipher && !hash {
         let line = stored.line("totem.crypto_hash").or(stored.line("totem.crypto_cipher"));
         let message = "a cipher is enabled without a hash; corosync 2 does not start; set \

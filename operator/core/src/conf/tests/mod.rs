@@ -103,7 +103,10 @@ fn difference<'a>(old: &'a [u8], new: &'a [u8]) -> (Lines<'a>, Lines<'a>) {
             };
         }
     }
-    let (mut i, mut j, mut removed, mut added) = (0, 0, Vec::new(), Vec::new());
+    let mut i = 0;
+    let mut j = 0;
+    let mut removed = Vec::new();
+    let mut added = Vec::new();
     while i < old.len() || j < new.len() {
         if i < old.len() && j < new.len() && old[i] == new[j] {
             (i, j) = (i + 1, j + 1);

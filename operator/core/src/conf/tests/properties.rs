@@ -129,7 +129,8 @@ proptest! {
 proptest! {
     #[test]
     fn diff_overview_and_convert_handle_any_bytes(old in any_bytes(), new in any_bytes()) {
-        let (old, new) = (Document::parse(&old), Document::parse(&new));
+        let old = Document::parse(&old);
+        let new = Document::parse(&new);
         prop_assert!(diff(&old, &old).changes.is_empty());
         prop_assert_eq!(diff(&old, &new).changes.is_empty(), old == new);
         let _ = Overview::of(&new);

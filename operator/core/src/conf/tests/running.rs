@@ -42,7 +42,8 @@ fn lists_changed_and_removed_keys() {
     let options = LinkOptions { priority: Some(20), ..LinkOptions::default() };
     let new = add_link(&old, link(1), &addresses, &options).unwrap();
     let new = set_votes(&set_version(&new, ConfigVersion(2)).unwrap(), node_id(3), 2).unwrap();
-    let (old, mut new) = (Config::read(&old).unwrap(), new);
+    let old = Config::read(&old).unwrap();
+    let mut new = new;
     let changed = changed_values(&old, &Config::read(&new).unwrap());
     let expected = set(&[
         ("nodelist.node.0.ring1_addr", "10.51.0.1"),
@@ -135,7 +136,8 @@ fn totem_changes_include_the_runtime_values() {
     let new = set_totem(&old, &options).unwrap();
     let pings = LinkOptions { ping_interval_millis: Some(200), ..LinkOptions::default() };
     let document = set_link_options(&new, link(0), &pings).unwrap();
-    let (old, new) = (Config::read(&old).unwrap(), Config::read(&document).unwrap());
+    let old = Config::read(&old).unwrap();
+    let new = Config::read(&document).unwrap();
     let expected = set(&[
         ("runtime.config.totem.consensus", "9001"),
         ("runtime.config.totem.interface.0.knet_ping_interval", "200"),

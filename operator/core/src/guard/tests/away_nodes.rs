@@ -17,7 +17,8 @@ fn moving() -> World {
 /// Plans, lets the callback `spoil` change the cluster's state, and then runs the safety checks
 /// (guards) on the plan.
 fn judged(spoil: fn(&mut World)) -> Result<(), Refusal> {
-    let (plan, mut world) = (proposed(&moving()), moving());
+    let plan = proposed(&moving());
+    let mut world = moving();
     spoil(&mut world);
     world.prove(plan).map(drop)
 }
@@ -110,7 +111,8 @@ fn refuses_vote_and_key_changes_while_a_node_is_away() {
     let spoils: [Spoil; 3] = [
         |world| world.node(1).votes = Some(2),
         |world| {
-            let (cipher, hash) = (Some(Cipher::Aes256), Some(Hash::Sha512));
+            let cipher = Some(Cipher::Aes256);
+            let hash = Some(Hash::Sha512);
             world.desired.totem = TotemOptions { cipher, hash, ..TotemOptions::default() };
         },
         |world| world.desired.key_generation = 1,

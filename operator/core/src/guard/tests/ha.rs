@@ -33,7 +33,8 @@ fn all() -> Vec<HostName> {
 
 /// Makes the second stage risky, and disarms HA before it and re-arms HA after it.
 fn bracket(stages: &mut Vec<Stage>) {
-    let (before, after) = (stages[0].clone(), stages[1].clone());
+    let before = stages[0].clone();
+    let after = stages[1].clone();
     stages[1].risk = Risk::NodeRestart;
     stages.insert(1, local_stage(&before, &Action::DisarmHa {}, &all()));
     stages.push(local_stage(&after, &Action::ArmHa {}, &all()));

@@ -116,7 +116,8 @@ fn check_votes_after(
         let text = set_version(document, version).unwrap().to_bytes();
         ConfText::new(version, String::from_utf8(text).unwrap())
     };
-    let (version, next) = (parent.version.unwrap().next(), parent.version.unwrap().next().next());
+    let version = parent.version.unwrap().next();
+    let next = parent.version.unwrap().next().next();
     let without = edit(&document);
     let running = read(&named(&without, version)).nodes.into_iter();
     let any = proposed(&coming()).stages.remove(2);

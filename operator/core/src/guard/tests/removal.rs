@@ -132,7 +132,8 @@ fn refuses_a_removal_when_new_references_appear() {
     let spoils: [fn(&mut World); 2] = [
         |world| world.host(4).guests = [100].into(),
         |world| {
-            let (kind, name) = (ReferenceKind::Storage, "fast".to_owned());
+            let kind = ReferenceKind::Storage;
+            let name = "fast".to_owned();
             world.host(4).references = [Reference { kind, name, names_others: true }].into();
         },
     ];
@@ -428,7 +429,8 @@ fn only_a_remaining_member_may_clean_up() {
 pub(super) fn cleaning() -> World {
     let mut world = leaving();
     world.desired.rollout.removal = Removal::CleanReferences;
-    let (kind, name) = (ReferenceKind::Storage, "fast".to_owned());
+    let kind = ReferenceKind::Storage;
+    let name = "fast".to_owned();
     world.host(4).references = [Reference { kind, name, names_others: true }].into();
     world
 }
@@ -448,7 +450,8 @@ fn cleans_only_allowed_references_to_the_leaving_node() {
     };
     refused("n4", edited(|w| w.desired.rollout.removal = Removal::RefuseIfReferenced));
     let with = |node: &str, name: &str, names_others| {
-        let (kind, name) = (ReferenceKind::Storage, name.to_owned());
+        let kind = ReferenceKind::Storage;
+        let name = name.to_owned();
         let references = [Reference { kind, name, names_others }].into();
         vec![Action::CleanReferences { node: node.parse().unwrap(), references }]
     };

@@ -108,7 +108,8 @@ fn refuses_to_drop_encryption_unless_the_spec_says_so() {
     let proposed = world.propose().plan.unwrap();
     world.desired.totem = kept;
     let verdict = world.prove(proposed).map(drop);
-    let (cipher, hash) = (Cipher::None, Hash::None);
+    let cipher = Cipher::None;
+    let hash = Hash::None;
     assert_eq!(verdict, Err(Refusal::CryptoMoves { stage: 1, cipher, hash }));
 }
 

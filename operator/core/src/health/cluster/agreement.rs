@@ -40,7 +40,8 @@ fn authkeys(cluster: &Cluster<'_>) -> Vec<Problem> {
     let Some((source, right, _)) = right else { return Vec::new() };
     let address = source.node.addresses.values().next().map_or("", String::as_str);
     let differs = keys.iter().filter(|(_, key, _)| key != right).map(|(member, _, is_quorate)| {
-        let (name, other) = (member.name(), source.name());
+        let name = member.name();
+        let other = source.name();
         let evidence = if *is_quorate {
             "corosync still uses the old key. Its next reload or start locks the node out."
         } else {
@@ -90,7 +91,8 @@ fn old_addresses(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> 
     fn edited(view: &HostView) -> Option<&HostDrift> {
         view.drift.iter().find(|it| it.is_of_old_address())
     }
-    let (HostDrift { key, disk, running, .. }, name) = (edited(view)?, member.name());
+    let HostDrift { key, disk, running, .. } = edited(view)?;
+    let name = member.name();
     let digest = |view: &HostView| view.disk_file.as_ref().map(|file| file.digest);
     let runs_file = |other: &HostView| {
         digest(other) == digest(view)
@@ -179,7 +181,8 @@ pub(super) fn explain_exits(cluster: &mut Cluster<'_>) {
     let Some(cause) = cluster.found.iter_mut().rfind(is_cause).filter(|_| !nodes.is_empty()) else {
         return;
     };
-    let (exited, member) = (listed(&nodes), cause.subject.node.as_deref().unwrap_or_default());
+    let exited = listed(&nodes);
+    let member = cause.subject.node.as_deref().unwrap_or_default();
     cause.evidence = format!(
         "{} corosync has exited on {exited}, because {member} runs the higher version.",
         cause.evidence
@@ -194,9 +197,11 @@ pub(super) fn explain_exits(cluster: &mut Cluster<'_>) {
 
 fn clock(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
     let ahead = *cluster.scope.clocks_ahead.get(member.host?.0)?;
-    let (name, secs) = (member.name(), ahead.unsigned_abs());
+    let name = member.name();
+    let secs = ahead.unsigned_abs();
     (secs >= CLOCK_TOLERANCE_SECS).then(|| {
-        let (minutes, direction) = ((secs + 30) / 60, if ahead > 0 { "ahead" } else { "behind" });
+        let minutes = (secs + 30) / 60;
+        let direction = if ahead > 0 { "ahead" } else { "behind" };
         let evidence = if secs > TICKET_TOLERANCE_SECS {
             "Logins fail between it and the other nodes, because tickets allow a difference of 5 minutes."
         } else {

@@ -15,7 +15,8 @@ pub(super) fn merge(cluster: &mut Cluster<'_>) -> Option<()> {
     if alike.count() < cluster.members.len().max(2) {
         return None;
     }
-    let (name, subject) = (first.subject.node.as_ref()?, Subject::default().part(first_secs));
+    let name = first.subject.node.as_ref()?;
+    let subject = Subject::default().part(first_secs);
     let time = time_of_reboot(&first.headline)?;
     let merged = if first.code == Code::NodeReset {
         let headline = format!("All nodes were reset by the HA watchdog at about {time}");

@@ -87,7 +87,8 @@ fn places<'a, T: Clone>(
         return found;
     }
     for pair @ ((a, b), _) in &pairs {
-        let (a, b) = (nodes[*a].name(), nodes[*b].name());
+        let a = nodes[*a].name();
+        let b = nodes[*b].name();
         let subject = Subject { peer: Some(b.to_owned()), ..Subject::node(a) };
         found.push(place(pair, subject, format!(" between {a} and {b}"), format!("{a} and {b}")));
     }
@@ -163,7 +164,8 @@ fn link_down(place: &Place<'_, ()>, link: LinkNumber) -> Problem {
     let (one, other) = place.answered_first(link);
     let tests = [one.test(link, other.node.id), other.test(link, one.node.id)];
     let is_one_way = tests[0] == Some(PathTest::Answers);
-    let (a, b) = (one.name(), other.name());
+    let a = one.name();
+    let b = other.name();
     let mut sentences = vec![match tests {
         _ if is_one_way => {
             format!(
@@ -217,7 +219,8 @@ fn link_blocked(cluster: &Cluster<'_>, place: &Place<'_, ()>, link: LinkNumber) 
         );
         return problem(Code::LinkBlocked, "is blocked").because(evidence).then(allow);
     }
-    let (a, b) = (tester.name(), peer.name());
+    let a = tester.name();
+    let b = peer.name();
     let evidence = format!(
         "{a} gets answers from {b}, but corosync's packets to UDP port {port} do not arrive. Only \
          {b} can tell whether the other direction works."
@@ -337,7 +340,8 @@ pub(super) fn prefixes(cluster: &Cluster<'_>) -> Vec<Problem> {
         found.extend(view.link_faults.iter().filter_map(|(link, id)| {
             let peer = *cluster.members.iter().find(|peer| peer.node.id == *id)?;
             let (own, other) = network_of(member, *link).zip(network_of(peer, *link))?;
-            let (name, bits) = (member.name(), other.prefix_len());
+            let name = member.name();
+            let bits = other.prefix_len();
             (!own.contains(&other.addr()) && other.contains(&own.addr())).then(|| {
                 let headline = format!("{name} has the wrong prefix length on link {link}");
                 Problem::new(Code::WrongPrefix, Subject::node(name).on(*link), headline)

@@ -52,7 +52,8 @@ fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option
 
 /// The node's own finding has the evidence, if there is any.
 fn stopped(member: Member<'_>) -> Problem {
-    let (name, subject) = (member.name(), Subject::node(member.name()));
+    let name = member.name();
+    let subject = Subject::node(member.name());
     let mut findings = member.health.into_iter().flat_map(|health| &health.findings);
     if let Some(finding) = findings.find(|it| it.code == Code::QdeviceStopped) {
         return Problem { subject, ..finding.clone() };

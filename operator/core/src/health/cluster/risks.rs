@@ -33,7 +33,8 @@ fn risk(code: Code, headline: impl Into<String>) -> Problem {
 }
 
 fn links(cluster: &Cluster<'_>, config: &Config) -> Option<Problem> {
-    let (transport, links) = (config.transport(), config.links());
+    let transport = config.transport();
+    let links = config.links();
     if !transport.is_knet() {
         let problem = risk(
             Code::OldTransport,
@@ -56,7 +57,8 @@ fn total_votes(config: &Config) -> u32 {
 }
 
 fn votes(cluster: &Cluster<'_>, config: &Config) -> Option<Problem> {
-    let (quorum, sum) = (&config.quorum, total_votes(config));
+    let quorum = &config.quorum;
+    let sum = total_votes(config);
     if quorum.two_node {
         let problem = risk(Code::TwoNodeOption, "corosync.conf has `two_node: 1`")
             .because(

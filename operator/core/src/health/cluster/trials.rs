@@ -30,7 +30,8 @@ pub(super) fn reduce(cluster: &mut Cluster<'_>) {
 }
 
 fn explains(cause: &Problem, failure: &Problem, from: &str, to: &str) -> bool {
-    let (at_origin, at_target) = (cause.subject.concerns(from), cause.subject.concerns(to));
+    let at_origin = cause.subject.concerns(from);
+    let at_target = cause.subject.concerns(to);
     let is_login = failure.code == Code::LoginFails;
     match cause.code {
         Code::SshStopped

@@ -108,7 +108,8 @@ impl<'a> Cluster<'a> {
     pub fn new(config: &'a Config, situation: Situation<'a, NoSpec>, scope: &'a Scope) -> Self {
         let Situation { observed, health, .. } = situation;
         let member = |node: &'a Node| {
-            let (name, mut hosts) = (node.name.as_str(), observed.hosts.iter());
+            let name = node.name.as_str();
+            let mut hosts = observed.hosts.iter();
             let host = hosts.clone().find(|(_, view)| situation.node_name(view) == name);
             let host =
                 host.or_else(|| hosts.find(|(host, _)| host.as_str().eq_ignore_ascii_case(name)));

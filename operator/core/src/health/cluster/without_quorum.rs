@@ -57,7 +57,8 @@ fn votes(members: &[Member<'_>]) -> u64 {
 }
 
 fn may_have_quorum(cluster: &Cluster<'_>, missing: &[Member<'_>]) -> bool {
-    let (of_nodes, quorum) = (votes(&cluster.members), &cluster.config.quorum);
+    let of_nodes = votes(&cluster.members);
+    let quorum = &cluster.config.quorum;
     let of_device = quorum.device.as_ref().map_or(0, |device| device.votes_of(of_nodes));
     quorum.two_node || is_quorate(votes(missing) + of_device, of_nodes + of_device)
 }
@@ -74,7 +75,8 @@ fn recover(cluster: &Cluster<'_>, name: &str) -> Means {
         let those = cluster.members.iter().filter(|it| cluster.is_seen(it.node.id) == is_seen);
         those.map(Member::host_name).collect::<Vec<_>>().join(",")
     };
-    let (survivors, dead) = (hosts(true), hosts(false));
+    let survivors = hosts(true);
+    let dead = hosts(false);
     cluster
         .plugin(&format!("recover {name} --survivors {survivors} --dead {dead} --because \"...\""))
 }

@@ -7,7 +7,8 @@ const SECRET_NAMES: [&str; 7] =
 
 /// Splits the output into lines of printable ASCII without secrets.
 pub(super) fn hide(output: &str) -> Vec<String> {
-    let (mut lines, mut is_in_block) = (Vec::new(), false);
+    let mut lines = Vec::new();
+    let mut is_in_block = false;
     for line in output.lines() {
         is_in_block |= line.contains("-----BEGIN ");
         if !is_in_block {

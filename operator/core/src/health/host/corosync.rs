@@ -114,7 +114,8 @@ pub(super) fn ended_qdevice(facts: &HostFacts<'_>) -> Option<Problem> {
 }
 
 pub(super) fn refusal(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, state) = (facts.name(), facts.state);
+    let name = facts.name();
+    let state = facts.state;
     let reason = quote(facts.inspection.config_refusal.as_ref()?);
     let is_own_edit = state.pmxcfs_conf.is_some() && state.pmxcfs_conf != state.disk_conf;
     let problem =
@@ -138,7 +139,8 @@ pub(super) fn refusal(facts: &HostFacts<'_>) -> Option<Problem> {
 }
 
 pub(super) fn authkey(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, config) = (facts.name(), facts.config()?);
+    let name = facts.name();
+    let config = facts.config()?;
     let is_missing = config.secauth && !config.key_elsewhere && facts.state.authkey.is_none();
     let peer = config.nodes.iter().find(|node| is_missing && node.name.as_str() != name)?;
     let address = peer.addresses.values().next()?;

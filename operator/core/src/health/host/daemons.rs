@@ -45,7 +45,8 @@ fn not_running(facts: &HostFacts<'_>, unit: &str) -> Problem {
         "pve-ha-lrm" => "HA starts and recovers no guest on the node.",
         _other => "Its unit is enabled.",
     };
-    let (name, ending) = (facts.name(), facts.inspection.ended_daemons.get(unit));
+    let name = facts.name();
+    let ending = facts.inspection.ended_daemons.get(unit);
     let problem = |code, state: &str| {
         Problem::new(code, Subject::node(name).part(unit), format!("{unit} {state} on {name}"))
     };
@@ -71,7 +72,8 @@ fn ha_guests(facts: &HostFacts<'_>) -> Option<String> {
 }
 
 fn stalled_ha(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, inspection) = (facts.name(), facts.inspection);
+    let name = facts.name();
+    let inspection = facts.inspection;
     let mut idle = inspection.stopped_daemons.iter().chain(&inspection.disabled_daemons);
     // Without HA's resources, the node's HA guests are unknown. That has a finding of its own.
     let is_unexplained = inspection.is_ha_stalled
@@ -106,7 +108,8 @@ fn unstarted_guests(facts: &HostFacts<'_>) -> Option<Problem> {
 
 /// A busy host is the administrator's business, until a change has failed because it was late.
 fn overload(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, (load, cores)) = (facts.name(), facts.inspection.overload?);
+    let name = facts.name();
+    let (load, cores) = facts.inspection.overload?;
     facts.ledger.last.as_ref().filter(|last| reports_late_host(&last.message))?;
     let problem = facts.problem(Code::HostOverloaded, format!("{name} is overloaded"));
     Some(
@@ -121,7 +124,8 @@ fn overload(facts: &HostFacts<'_>) -> Option<Problem> {
 /// Scripts disable HA's daemons to save writes. That is harmless until the node gets an HA guest.
 fn disabled_lrm(facts: &HostFacts<'_>) -> Option<Problem> {
     let unit = facts.inspection.disabled_daemons.iter().find(|unit| *unit == "pve-ha-lrm")?;
-    let (name, guests) = (facts.name(), ha_guests(facts)?);
+    let name = facts.name();
+    let guests = ha_guests(facts)?;
     let subject = Subject::node(name).part(unit);
     let problem =
         Problem::new(Code::DaemonStopped, subject, format!("{unit} is disabled on {name}"))

@@ -79,7 +79,8 @@ impl<'a> HostFacts<'a> {
         ledger: &'a Ledger,
         tests: &'a BTreeMap<(LinkNumber, NodeId), PathTest>,
     ) -> Self {
-        let (corosync_hangs, pmxcfs_hangs) = (false, false);
+        let corosync_hangs = false;
+        let pmxcfs_hangs = false;
         Self {
             state,
             inspection,

@@ -42,7 +42,8 @@ fn named<'a>(guests: impl IntoIterator<Item = &'a u32>) -> String {
 
 /// At most one of the nodes has the configuration, so the other one finds this.
 fn runs_twice(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, elsewhere) = (facts.name(), facts.running_elsewhere?);
+    let name = facts.name();
+    let elsewhere = facts.running_elsewhere?;
     let strays = facts.inspection.stray_guests.keys();
     let twice: Vec<&u32> = strays.filter(|id| elsewhere.contains_key(id)).collect();
     let first = *twice.first()?;
@@ -60,7 +61,8 @@ fn runs_twice(facts: &HostFacts<'_>) -> Option<Problem> {
 }
 
 fn without_configuration(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, strays) = (facts.name(), &facts.inspection.stray_guests);
+    let name = facts.name();
+    let strays = &facts.inspection.stray_guests;
     let (id, owner) = strays.first_key_value()?;
     let headline = format!("{name} runs {} without a configuration", named(strays.keys()));
     let problem = facts.problem(Code::GuestWithoutConfig, headline);
@@ -88,7 +90,9 @@ fn without_configuration(facts: &HostFacts<'_>) -> Option<Problem> {
 fn unreached(facts: &HostFacts<'_>) -> Option<Problem> {
     let all = &facts.inspection.unreached_resources;
     let first = all.first()?;
-    let (resource, node, requested) = (&first.resource, &first.node, &first.requested);
+    let resource = &first.resource;
+    let node = &first.node;
+    let requested = &first.requested;
     let names = listed(all.iter().map(|it| &it.resource));
     let headline = format!("HA has not reached the requested state of {names}");
     let evidence =

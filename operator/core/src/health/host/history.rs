@@ -131,7 +131,8 @@ fn forced_quorum(facts: &HostFacts<'_>) -> Option<Problem> {
     let of_nodes: u64 = config.nodes.iter().map(|node| u64::from(node.votes())).sum();
     let all =
         of_nodes + config.quorum.device.as_ref().map_or(0, |device| device.votes_of(of_nodes));
-    let (votes, name) = (corosync.votes?, facts.name());
+    let votes = corosync.votes?;
+    let name = facts.name();
     let lowers_itself = corosync.values.get("quorum.last_man_standing").is_some_and(|it| it == "1");
     let is_declared =
         lowers_itself || config.quorum.two_node || config.quorum.expected_votes.is_some();

@@ -8,7 +8,8 @@ use crate::reason::{Means, Step, TimelineEntry};
 use crate::situation::problem::{Problem, Subject};
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (boot, name) = (facts.last_boot?, facts.name());
+    let boot = facts.last_boot?;
+    let name = facts.name();
     if facts.inspection.now_secs - boot.at_secs > LISTED_SECS {
         return None;
     }

@@ -21,10 +21,12 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
 }
 
 fn twin(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (own, (name, other)) = (&facts.state.hostname, facts.twin?);
+    let own = &facts.state.hostname;
+    let (name, other) = facts.twin?;
     let problem =
         facts.problem(Code::DuplicateIdentity, format!("Two machines use the identity of {name}"));
-    let (first, second) = (own.as_str().min(other), own.as_str().max(other));
+    let first = own.as_str().min(other);
+    let second = own.as_str().max(other);
     let evidence = format!(
         "Both report with its token, under the host names {first} and {second}. One of them \
          probably boots from a copy of its disk."
@@ -37,7 +39,8 @@ fn twin(facts: &HostFacts<'_>) -> Option<Problem> {
 }
 
 fn renamed(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, own) = (facts.name(), &facts.state.hostname);
+    let name = facts.name();
+    let own = &facts.state.hostname;
     (name != own).then(|| {
         let problem = facts.problem(Code::NodeRenamed, format!("{name} has the host name {own}"));
         let problem =
@@ -72,7 +75,8 @@ pub(super) fn unresolved_own_name(facts: &HostFacts<'_>) -> Option<Problem> {
 }
 
 fn own_name(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, state) = (facts.name(), facts.state);
+    let name = facts.name();
+    let state = facts.state;
     let resolved = facts.inspection.resolved.get(&state.hostname)?;
     if resolved.iter().all(IpAddr::is_loopback) {
         return None;
@@ -97,7 +101,8 @@ fn own_name(facts: &HostFacts<'_>) -> Option<Problem> {
 
 /// A mistyped address, or a name that only this host's own file has, is a fault of that file.
 pub(super) fn unresolved_ring_names(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, own) = (facts.name(), facts.config()?);
+    let name = facts.name();
+    let own = facts.config()?;
     let shared = facts.state.pmxcfs_conf.as_ref().and_then(ConfFile::config);
     let addresses = |config: &Config| -> BTreeSet<String> {
         config.nodes.iter().flat_map(|node| node.addresses.values().cloned()).collect()
@@ -122,7 +127,8 @@ pub(super) fn unresolved_ring_names(facts: &HostFacts<'_>) -> Option<Problem> {
 
 /// corosync resolves a name again at each reload, and refuses the reload if the address has changed.
 fn ring_names(facts: &HostFacts<'_>) -> Option<Vec<Problem>> {
-    let (name, corosync) = (facts.name(), facts.state.corosync.as_ref()?);
+    let name = facts.name();
+    let corosync = facts.state.corosync.as_ref()?;
     let mut found = Vec::new();
     for node in &facts.config()?.nodes {
         let Some(running) = corosync.values.get(&format!("runtime.members.{}.ip", node.id)) else {

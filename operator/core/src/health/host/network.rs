@@ -32,7 +32,8 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
         let ip = facts.resolve(text).filter(|ip: &IpAddr| !ip.is_loopback())?;
         Some(End { facts, node, link: *link, ip })
     });
-    let (mut found, mut cards) = (Vec::new(), BTreeMap::<&str, Vec<LinkNumber>>::new());
+    let mut found = Vec::new();
+    let mut cards = BTreeMap::<&str, Vec<LinkNumber>>::new();
     for end in ends {
         let Some(address) = facts.interface_of(end.ip) else {
             let cause = end.missing_card(Code::AddressMissing);
@@ -88,7 +89,8 @@ fn degraded_bonds(facts: &HostFacts<'_>) -> Vec<Problem> {
 
 /// Linux answers ARP for all its addresses on every card, so such links work until a cable fails.
 fn crossed_links(facts: &HostFacts<'_>, node: &Node) -> Option<Problem> {
-    let (name, strays) = (&node.name, &facts.inspection.stray_arrivals);
+    let name = &node.name;
+    let strays = &facts.inspection.stray_arrivals;
     let interface_of = |link: &LinkNumber| {
         Some(&facts.interface_of(facts.resolve(node.addresses.get(link)?)?)?.interface)
     };
@@ -180,7 +182,8 @@ impl End<'_> {
     /// The cause of a missing address or carrier, if the cards below the address have other names.
     fn missing_card(&self, code: Code) -> Option<Problem> {
         let MissingCard { name: card, path } = self.facts.inspection.missing_cards.get(&self.ip)?;
-        let (name, link) = (&self.node.name, self.link);
+        let name = &self.node.name;
+        let link = self.link;
         let problem =
             self.problem(code, format!("{name} has no interface {card}, which link {link} needs"));
         Some(problem.because("An upgrade or new hardware can rename a network interface.").then(
@@ -212,7 +215,9 @@ impl End<'_> {
     /// A silent peer in the link's subnet, whose packets leave through an interface outside that
     /// subnet. A routed mesh has its address on `lo` or on each card, so it does not count.
     fn wrong_route(&self, address: &InterfaceAddress) -> Option<Problem> {
-        let (facts, name, link) = (self.facts, &self.node.name, self.link);
+        let facts = self.facts;
+        let name = &self.node.name;
+        let link = self.link;
         let detour = |peer: &Node| {
             let far = facts.resolve(peer.addresses.get(&link)?)?;
             let route = facts.inspection.routes.get(&far)?;
@@ -242,11 +247,13 @@ impl End<'_> {
     }
 
     fn route(&self, address: &InterfaceAddress) -> Option<Problem> {
-        let (name, link) = (&self.node.name, self.link);
+        let name = &self.node.name;
+        let link = self.link;
         let lacks =
             |peer: &&Node| self.facts.tests.get(&(link, peer.id)) == Some(&PathTest::NoRoute);
         let peers: Vec<&Node> = self.facts.config()?.nodes.iter().filter(lacks).collect();
-        let (first, InterfaceAddress { interface, cidr }) = (peers.first()?, address);
+        let first = peers.first()?;
+        let InterfaceAddress { interface, cidr } = address;
         let names = listed(peers.iter().map(|peer| &peer.name));
         let problem =
             self.problem(Code::NoRoute, format!("{name} has no route to {names} on link {link}"));
@@ -258,7 +265,8 @@ impl End<'_> {
     }
 
     fn interface(&self, interface: &str, state: &Interface) -> Option<Problem> {
-        let (name, link) = (&self.node.name, self.link);
+        let name = &self.node.name;
+        let link = self.link;
         let down = format!("Link {link} of {name} is down");
         let missing_card = self.missing_card(Code::BridgeWithoutPort);
         if missing_card.is_some() && !state.has_carrier {
@@ -287,7 +295,8 @@ impl End<'_> {
     }
 
     fn bond(&self, Bond { name: bond, mode, is_lacp_slow }: &Bond) -> Option<Problem> {
-        let (name, link) = (&self.node.name, self.link);
+        let name = &self.node.name;
+        let link = self.link;
         let (setting, evidence, fix) = if BALANCING_MODES.contains(&mode.as_str()) {
             let evidence = "If one interface fails silently, only some nodes reach each other, and HA may fence the wrong ones.";
             (format!("the mode {mode}"), evidence, "bond-mode active-backup")

@@ -117,7 +117,8 @@ fn not_mounted(facts: &HostFacts<'_>, unit: &UnitState) -> Problem {
 
 /// The texts have no free space in them, because the status would be written whenever it changes.
 fn disk(facts: &HostFacts<'_>) -> Option<Problem> {
-    let (name, DiskSpace { size, free }) = (facts.name(), facts.inspection.disk?);
+    let name = facts.name();
+    let DiskSpace { size, free } = facts.inspection.disk?;
     let free_up = format!("free space on the file system of /var/lib/pve-cluster on {name}");
     // ext4 keeps up to 16 MiB that it counts as free and gives to no file.
     if free < (size / 100).min(32 * MIB) {

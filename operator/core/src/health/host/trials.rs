@@ -43,7 +43,8 @@ pub(in crate::health) fn headline(code: Code, port: &str, from: &str, to: &str) 
 /// The problem of a trial of the node `own`. `log` is what the far end has logged about it.
 #[must_use]
 pub fn failed_trial(own: &str, trial: &Trial, failure: &Failure, log: &str) -> Problem {
-    let (Trial { node, function, address }, Failure { stop, error }) = (trial, failure);
+    let Trial { node, function, address } = trial;
+    let Failure { stop, error } = failure;
     let problem = |code, port: Option<String>| {
         let headline = headline(code, port.as_deref().unwrap_or_default(), own, node);
         let subject = Subject { peer: Some(node.clone()), component: port, ..Subject::node(own) };
@@ -93,7 +94,8 @@ fn transfer_addresses(facts: &HostFacts<'_>) -> Vec<Problem> {
     let Some(document) = file.map(|bytes| Document::parse(bytes)) else { return Vec::new() };
     let name = facts.name();
     let of_traffic = |traffic: Traffic| {
-        let (network, key) = (document.in_force(traffic).network?, traffic.key());
+        let network = document.in_force(traffic).network?;
+        let key = traffic.key();
         let own = facts.state.addresses.iter().filter_map(InterfaceAddress::ip);
         let own: BTreeSet<IpAddr> = own.filter(|ip| network.contains(ip)).collect();
         let (has, next) = match own.len() {

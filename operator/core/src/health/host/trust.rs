@@ -106,7 +106,8 @@ fn has_key(keys: &str, key: &str) -> bool {
 }
 
 fn host_key(facts: &HostFacts<'_>, trust: &TrustFiles) -> Option<Problem> {
-    let (key, known) = (key_data(trust.host_key.as_ref()?)?, trust.known_hosts.as_ref()?);
+    let key = key_data(trust.host_key.as_ref()?)?;
+    let known = trust.known_hosts.as_ref()?;
     (!has_key(known, key)).then(|| {
         let evidence = format!(
             "Its SSH host key is not the one in /etc/pve/nodes/{}/ssh_known_hosts.",
@@ -202,7 +203,8 @@ fn expiry(
     file: &str,
     warning_secs: i64,
 ) -> Option<Problem> {
-    let (name, left) = (facts.name(), certificate.expires_secs - facts.inspection.now_secs);
+    let name = facts.name();
+    let left = certificate.expires_secs - facts.inspection.now_secs;
     (left < warning_secs).then(|| {
         let state = if left < 0 { "has expired" } else { "expires soon" };
         let subject = Subject::node(name).part(file);

@@ -14,7 +14,8 @@ pub(super) fn start_command(unit: &str) -> String {
 impl UnitState {
     /// How its last run failed, with its last errors.
     fn quoted_failure(&self) -> Option<String> {
-        let (failure, errors) = (self.failure.as_ref()?, quote_errors(&self.log));
+        let failure = self.failure.as_ref()?;
+        let errors = quote_errors(&self.log);
         Some(if errors.is_empty() {
             failure.clone()
         } else {
@@ -45,7 +46,9 @@ impl UnitState {
 /// The problem of a daemon whose program would not start.
 pub(super) fn broken_package(facts: &HostFacts<'_>, program: Program) -> Option<Problem> {
     let fault = facts.inspection.program_faults.get(&program)?;
-    let (node, name, unit) = (facts.name(), program.name(), program.unit());
+    let node = facts.name();
+    let name = program.name();
+    let unit = program.unit();
     let headline = format!("{name} cannot start on {node}");
     let problem = Problem::new(Code::PackageBroken, Subject::node(node).part(unit), headline);
     let start = start_command(unit);

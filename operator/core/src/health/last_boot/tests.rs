@@ -41,7 +41,8 @@ fn a_reset_has_its_time_and_only_the_troubles_that_led_to_it() {
 
 #[test]
 fn only_the_journal_proves_a_reset() {
-    let (starving, idle) = (without_quorum(HaState::Active), without_quorum(HaState::Idle));
+    let starving = without_quorum(HaState::Active);
+    let idle = without_quorum(HaState::Idle);
     let updated = "client (PID 9) watchdog was updated before expiring";
     for (record, journal, ending) in [
         (&idle, journal(false, &[(1060, WARNING)]), Ending::Watchdog),
@@ -59,7 +60,8 @@ fn only_the_journal_proves_a_reset() {
 
 #[test]
 fn a_flapping_link_neither_grows_the_record_nor_pushes_out_a_lasting_trouble() {
-    let (mut record, state) = (Record::default(), HostState::default());
+    let mut record = Record::default();
+    let state = HostState::default();
     for secs in 0..100 {
         let down = (secs % 2 == 0).then_some(Trouble::LinkDown(link(1)));
         record.note(&down.into_iter().chain([Trouble::PmxcfsHangs]).collect(), &state, secs);
@@ -72,7 +74,8 @@ fn a_flapping_link_neither_grows_the_record_nor_pushes_out_a_lasting_trouble() {
 
 /// A boot that had no link and no quorum at second 1000, and was a member without n2 at second 1010.
 fn started() -> Record {
-    let (mut record, state) = (Record::first(String::new()), HostState::default());
+    let mut record = Record::first(String::new());
+    let state = HostState::default();
     record.note(&[Trouble::LinkDown(link(0)), Trouble::NoQuorum].into(), &state, 1000);
     record.note(&[Trouble::NodeMissing("n2".to_owned())].into(), &state, 1010);
     record
@@ -80,7 +83,8 @@ fn started() -> Record {
 
 #[test]
 fn a_crash_soon_after_the_boot_leaves_out_the_start_and_has_the_last_sign_of_life() {
-    let (mut record, state) = (started(), HostState::default());
+    let mut record = started();
+    let state = HostState::default();
     record.note(&BTreeSet::new(), &state, 1020);
     let boot = judged(&record, &journal(false, &[]));
     assert_eq!((boot.timeline, boot.cause), (vec!["1070  its last sign of life".to_owned()], None));

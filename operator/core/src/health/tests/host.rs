@@ -95,7 +95,8 @@ fn only_some_bond_modes_are_a_risk() {
 #[test]
 fn an_expiring_authority_is_the_cause_of_an_expired_certificate() {
     let valid = |days: i64| {
-        let (subject, issuer) = ("ca".to_owned(), "ca".to_owned());
+        let subject = "ca".to_owned();
+        let issuer = "ca".to_owned();
         Some(Certificate {
             subject,
             issuer,
@@ -123,8 +124,10 @@ fn the_headline_of_lost_files_with_long_paths_is_whole() {
         current: None,
     };
     let history = HistoryReport { lost: (0..6).map(write).collect(), ..HistoryReport::default() };
-    let (state, inspection) = (HostState::default(), Inspection::default());
-    let (ledger, tests) = (Ledger::default(), BTreeMap::new());
+    let state = HostState::default();
+    let inspection = Inspection::default();
+    let ledger = Ledger::default();
+    let tests = BTreeMap::new();
     let mut facts = HostFacts::new(&state, &inspection, &ledger, &tests);
     facts.history = Some(&history);
     let lost = findings(&facts).into_iter().find(|it| it.code == Code::FileChangesLost).unwrap();

@@ -83,10 +83,8 @@ fn nothing_is_sent_for_a_node_that_is_away_or_for_a_risk() {
 
 #[test]
 fn a_flapping_link_is_announced_three_times_a_day() {
-    let (mut sender, down) = (
-        Sender::default(),
-        [Problem::new(Code::LinkDown, Subject::node("n3").on(link(1)), "down")],
-    );
+    let mut sender = Sender::default();
+    let down = [Problem::new(Code::LinkDown, Subject::node("n3").on(link(1)), "down")];
     let flap = |_| sender.during(40, &down).len() + sender.during(40, &[]).len();
     assert_eq!((0..5).map(flap).collect::<Vec<_>>(), [2, 2, 2, 0, 0]);
 }

@@ -131,7 +131,8 @@ impl Schedule {
 
     /// All nodes step equally far along the ring, so each also receives one login.
     fn plan_login_of(&mut self, hour: i64) -> Option<()> {
-        let (hour, peers) = (usize::try_from(hour).ok()?, self.ready.get(1..)?);
+        let hour = usize::try_from(hour).ok()?;
+        let peers = self.ready.get(1..)?;
         let peer = &peers[hour.checked_rem(peers.len())?];
         let is_login = |trial: &Trial| trial.node == *peer && trial.function != Function::Proxy;
         let mut logins: Vec<_> = self.entries.iter_mut().filter(|(it, _)| is_login(it)).collect();

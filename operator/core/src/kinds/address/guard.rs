@@ -20,7 +20,8 @@ fn has(view: &HostView, address: IpAddr) -> bool {
 /// up an address.
 pub(crate) fn check_address_edits(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
-        let (stage, mut added) = (step.number, BTreeSet::new());
+        let stage = step.number;
+        let mut added = BTreeSet::new();
         let misplaced =
             |host: &HostName| Err(Refusal::ActionMisplaced { stage, host: host.clone() });
         for (host, action) in step.stage.host_actions() {

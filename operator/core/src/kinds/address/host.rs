@@ -84,7 +84,8 @@ impl Machine<'_> {
         mtu: Option<u32>,
         replaces: Option<IpAddr>,
     ) -> Result<Changes, EditRefusal> {
-        let (mut files, name) = (self.network_files()?, nic.name);
+        let mut files = self.network_files()?;
+        let name = nic.name;
         if let Some(master) = files.master_of(name) {
             return Err(EditRefusal::IsPort(name.to_owned(), master.to_owned()));
         }
@@ -156,7 +157,8 @@ impl Machine<'_> {
         new: IpNet,
         gateway: Option<IpAddr>,
     ) -> Result<Files, EditRefusal> {
-        let (mut files, addresses) = (self.files.clone(), &[self.addresses, &[new]].concat());
+        let mut files = self.files.clone();
+        let addresses = &[self.addresses, &[new]].concat();
         files.extend(self.add(nic, new, None, Some(old))?.files);
         let mut former = NetworkFiles::read(&files).moving();
         former.retain(|address| *address != new.addr());
@@ -189,7 +191,8 @@ impl Machine<'_> {
         if name_address(&changes.files, self.name) != Some(to) {
             return Err(EditRefusal::NotInHosts(self.name.to_owned(), to));
         }
-        let (mut files, network) = (self.network_files()?, self.running(to)?);
+        let mut files = self.network_files()?;
+        let network = self.running(to)?;
         let interface = files.interface_of(to).ok_or(EditRefusal::NotInFiles(to))?;
         let mut moving = files.moving();
         if !from.is_empty() && !moving.contains(&to) {
@@ -215,7 +218,8 @@ impl Machine<'_> {
 
     /// Removes former management addresses. Their successor takes their place in the administrator's file.
     pub fn remove(&self, addresses: &[IpAddr]) -> Result<Changes, EditRefusal> {
-        let (mut files, mut steps) = (self.network_files()?, Vec::new());
+        let mut files = self.network_files()?;
+        let mut steps = Vec::new();
         let moving = files.moving();
         for old in addresses.iter().copied() {
             let is_former = |(new, former): &(&IpAddr, &[IpAddr])| {

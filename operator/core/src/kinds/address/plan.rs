@@ -80,7 +80,8 @@ fn in_network<'a>(
     member: Member<'a>,
 ) -> Result<Wanted<'a>, Obstacle> {
     let setup = context.situation.setup;
-    let (host, network) = (&member.node.host, wanted.network);
+    let host = &member.node.host;
+    let network = wanted.network;
     let known =
         wanted.addresses.get(host).copied().or_else(|| member.view.addresses_in(&network).next());
     let address = known.map_or_else(
@@ -130,7 +131,8 @@ fn in_management<'a>(
     setup: &HostSetup,
     member: Member<'a>,
 ) -> Result<Option<Wanted<'a>>, Obstacle> {
-    let (host, management) = (&member.node.host, &setup.management);
+    let host = &member.node.host;
+    let management = &setup.management;
     if management.network.is_none() && !management.addresses.contains_key(host) {
         return Ok(None);
     }
@@ -178,14 +180,16 @@ fn add_all(context: PlanContext<'_>, all: &[Wanted<'_>], mtu: Option<u32>) -> Pl
         let peers = others.filter(|ip| address.contains(ip)).take(MOST_PEERS).collect();
         let gateway =
             setup.management.gateway.filter(|ip| replaces.is_some() && address.contains(ip));
-        let (interface, address, replaces) = (interface.clone(), *address, *replaces);
+        let interface = interface.clone();
+        let address = *address;
+        let replaces = *replaces;
         edits.push((
             &member.node.host,
             HostEdit::AddAddress { interface, address, mtu, replaces, peers, gateway },
         ));
     }
-    let (network, names) =
-        (first.address.trunc(), host_list(due.iter().map(|(_, it)| it.member.node)));
+    let network = first.address.trunc();
+    let names = host_list(due.iter().map(|(_, it)| it.member.node));
     let each = due.iter().map(|(_, it)| {
         format!("{} to {} of {}", it.address.addr(), it.interface, it.member.node.name)
     });
@@ -223,7 +227,8 @@ pub(crate) fn finish(context: PlanContext<'_>) -> Planned {
     let setup = context.situation.setup;
     let mut moves = Vec::new();
     for (_, member) in context.baseline.up() {
-        let (host, gateway) = (&member.node.host, setup.management.gateway);
+        let host = &member.node.host;
+        let gateway = setup.management.gateway;
         let Some((wanted, settings)) = in_management(setup, *member)?.zip(setup.settings.get(host))
         else {
             continue;
@@ -244,7 +249,8 @@ pub(crate) fn finish(context: PlanContext<'_>) -> Planned {
     let due = |is_due: fn(&&Move<'_>) -> bool| {
         moves.iter().filter(is_due).take(MOST_HOSTS).collect::<Vec<_>>()
     };
-    let (to_use, to_remove) = (due(|it| !it.is_in_use), due(|it| !it.former.is_empty()));
+    let to_use = due(|it| !it.is_in_use);
+    let to_remove = due(|it| !it.former.is_empty());
     if to_use.is_empty() && to_remove.is_empty() {
         return Ok(None);
     }
@@ -256,7 +262,8 @@ pub(crate) fn finish(context: PlanContext<'_>) -> Planned {
 /// Refuses a move after which corosync, migrations or the default route would lack their address.
 fn refuse_users(context: PlanContext<'_>, moving: &Move<'_>) -> Result<(), Obstacle> {
     let setup = context.situation.setup;
-    let (Member { node, view }, to) = (moving.member, moving.to);
+    let Member { node, view } = moving.member;
+    let to = moving.to;
     let own = context
         .baseline
         .config
@@ -269,7 +276,8 @@ fn refuse_users(context: PlanContext<'_>, moving: &Move<'_>) -> Result<(), Obsta
     for old in view.addresses.iter().filter(|net| moving.former.contains(&net.addr())) {
         let link = link_on(context, old.addr()).or(by_name);
         let in_use = |user: &str, cure: Cure| {
-            let (host, old) = (&node.host, old.addr());
+            let host = &node.host;
+            let old = old.addr();
             let message = format!("{host} is to give up {old}, which is used by {user}; {STEP}");
             Err(Obstacle::new(Cause::AddressInUse, message).cured_by([cure]))
         };

@@ -59,7 +59,8 @@ pub fn refuse_differing(context: PlanContext<'_>) -> Result<(), Obstacle> {
     let Some(first) = known.first() else { return Ok(()) };
     match known.iter().find(|member| key(member) != key(first)) {
         Some(other) => {
-            let (host, first) = (&other.node.host, &first.node.host);
+            let host = &other.node.host;
+            let first = &first.node.host;
             let message = format!(
                 "{host} and {first} have different authkeys; the next reload would drop one of \
                  them from the cluster"

@@ -89,7 +89,8 @@ pub(crate) fn check_one_address_per_member(case: &GuardInput<'_>) -> Result<(), 
                 let found: BTreeSet<_> =
                     view.into_iter().flat_map(|view| view.addresses_in(&network)).collect();
                 if found.len() != 1 || !found.is_disjoint(&used) {
-                    let (stage, host) = (step.number, known.host.clone());
+                    let stage = step.number;
+                    let host = known.host.clone();
                     return Err(Refusal::TransferAddress {
                         stage,
                         host,

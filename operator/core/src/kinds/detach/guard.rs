@@ -15,7 +15,8 @@ pub(crate) fn check_detach(case: &GuardInput<'_>) -> Result<(), Veto> {
         let RepairAction::Detach { shared_storages, with_all } = part.action else {
             return Err(part.misplaced().into());
         };
-        let (host, view) = (part.host, part.view);
+        let host = part.host;
+        let view = part.view;
         let is_asked = case.leaves(host) && case.separates(host).as_ref() == Some(shared_storages);
         if !is_asked || *with_all != are_all {
             return Err(part.misplaced().into());

@@ -23,7 +23,8 @@ pub(crate) fn check_formation(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let Some((first, others)) = case.situation.desired.nodes.split_first() else {
         return refuse("the spec has no nodes");
     };
-    let (first, others) = (&first.host, others.iter().map(|node| &node.host).collect());
+    let first = &first.host;
+    let others = others.iter().map(|node| &node.host).collect();
     let faults = [
         (case.parent.is_some(), "a cluster exists already"),
         (!prepare.stage.prepares_formation() || !start.forms(), "its stages are out of order"),
@@ -40,7 +41,8 @@ pub(crate) fn check_formation(case: &GuardInput<'_>) -> Result<(), Refusal> {
 
 /// Whether the nodelist has the spec's nodes, and each takes part once, under its own ID.
 fn lists_the_spec(case: &GuardInput<'_>, start: &Step<'_>) -> bool {
-    let (stage, listed) = (start.stage, &start.config.config.nodes);
+    let stage = start.stage;
+    let listed = &start.config.config.nodes;
     let takes_part = case.situation.desired.nodes.iter().all(|wanted| {
         let id = listed.iter().find(|node| node.name == wanted.name).map(|node| node.id);
         id.and_then(|id| stage.group.get(&id).or_else(|| stage.joining.get(&id)))
@@ -83,7 +85,8 @@ fn probes_all_links(start: &Step<'_>) -> bool {
 fn has_unlike_hosts(case: &GuardInput<'_>) -> bool {
     let views = || case.situation.desired.nodes.iter().filter_map(|node| case.view(node));
     let differ = |one: &HostView, other: &HostView| {
-        let (one, other) = (&one.fitness, &other.fitness);
+        let one = &one.fitness;
+        let other = &other.fitness;
         one.unlike(other).is_some() || one.reloads_apart_from(other) || one.is_apart_from(other)
     };
     views().any(|one| views().any(|other| differ(one, other)))

@@ -117,7 +117,8 @@ impl Creation<'_> {
         addresses: Addresses,
         others_follow: bool,
     ) -> Result<Plan<Proposed>, Obstacle> {
-        let (id, host) = (node_id(self.desired, node, &[])?, node.host.clone());
+        let id = node_id(self.desired, node, &[])?;
+        let host = node.host.clone();
         let votes = node.votes.unwrap_or(1).max(if others_follow { 2 } else { 1 });
         let config =
             self.config(vec![NodeEntry { name: node.name.clone(), id, votes, addresses }])?;
@@ -136,9 +137,11 @@ impl Creation<'_> {
         nodes: &[Member<'_>],
         addresses: Vec<Addresses>,
     ) -> Result<Plan<Proposed>, Obstacle> {
-        let (mut ids, mut entries) = (Vec::new(), Vec::new());
+        let mut ids = Vec::new();
+        let mut entries = Vec::new();
         for (Member { node, .. }, addresses) in nodes.iter().zip(addresses) {
-            let (id, votes) = (node_id(self.desired, node, &ids)?, node.votes.unwrap_or(1));
+            let id = node_id(self.desired, node, &ids)?;
+            let votes = node.votes.unwrap_or(1);
             ids.push(id);
             entries.push(NodeEntry { name: node.name.clone(), id, votes, addresses });
         }

@@ -90,7 +90,8 @@ pub(crate) fn check_token_fits_watchdog(case: &GuardInput<'_>) -> Result<(), Ref
         let before = step.before.as_ref().map_or(0, |before| stall_millis(&before.config));
         let stall_millis = stall_millis(&step.config.config);
         if stall_millis > MAX_STALL_MILLIS.max(before) {
-            let (stage, host) = (step.number, host.clone());
+            let stage = step.number;
+            let host = host.clone();
             return Err(Refusal::TokenOutlastsWatchdog { stage, host, stall_millis });
         }
     }

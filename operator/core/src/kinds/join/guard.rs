@@ -39,7 +39,8 @@ fn fault(
     view: &HostView,
     import: &GuestImport,
 ) -> Option<&'static str> {
-    let (members, own) = (members(case), &view.import.storages);
+    let members = members(case);
+    let own = &view.import.storages;
     let check = Action::CheckImport(import.clone());
     let is_checked_on = |host: &HostName| {
         let earlier = case.steps.iter().take_while(|step| step.number < start.number);

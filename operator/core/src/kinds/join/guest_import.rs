@@ -33,7 +33,8 @@ impl<'a> Importer<'a> {
     /// Adds the stage in which both sides check their own /etc/pve, which has more than their
     /// reports show.
     pub fn check(&self, builder: &mut PlanBuilder<'_>) {
-        let (host, member) = (&self.joiner.node.host, &self.member.node.host);
+        let host = &self.joiner.node.host;
+        let member = &self.member.node.host;
         let summary = format!("Check on {host} and {member} that the guests can be imported");
         let check =
             |host: &HostName| (host.clone(), vec![Action::CheckImport(self.import.clone())]);
@@ -42,7 +43,8 @@ impl<'a> Importer<'a> {
 
     /// Adds the import to the last stage, which starts the host.
     pub fn import(self, builder: &mut PlanBuilder<'_>) {
-        let (own, cluster) = (&self.joiner.view.import.storages, &self.member.view.import.storages);
+        let own = &self.joiner.view.import.storages;
+        let cluster = &self.member.view.import.storages;
         let added: Vec<_> = storage::added(own, cluster).map(|storage| storage.name).collect();
         let common = self.import.storages.iter().filter(|name| !added.contains(name));
         let parts = [

@@ -38,7 +38,9 @@ pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Propose
     quorum_options::refuse_unremovable(context)?;
 
     let mut builder = PlanBuilder::new(context)?;
-    let (name, host, id) = (entry.name.clone(), node.host.clone(), entry.id);
+    let name = entry.name.clone();
+    let host = node.host.clone();
+    let id = entry.id;
     // The cleanup frees the guest IDs of a host that returns after its separation.
     sweep(&mut builder, baseline, node);
     if let Some(importer) = &importer {

@@ -20,7 +20,8 @@ pub(crate) fn confirm_identity(
     })?;
     let file = observed.file_in_force()?;
     let config = Config::parse(file.text.as_ref()?).ok()?;
-    let (name, view) = (&config.node(*id)?.name, observed.hosts.get(host)?);
+    let name = &config.node(*id)?.name;
+    let view = observed.hosts.get(host)?;
     let mut members = start.group.values().filter_map(|member| observed.hosts.get(member));
     if members.any(|member| member.node_directories.never_joined.contains(name)) {
         return None;

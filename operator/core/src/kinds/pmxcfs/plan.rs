@@ -115,7 +115,8 @@ fn has_other_copies(
     file: &KnownFile,
     situation: Situation<'_>,
 ) -> bool {
-    let (mut working, mut all) = (0, 0);
+    let mut working = 0;
+    let mut all = 0;
     for node in &file.config.nodes {
         all += u64::from(node.votes());
         let works = members.iter().any(|it| {

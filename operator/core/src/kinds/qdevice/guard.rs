@@ -46,7 +46,8 @@ pub(crate) fn check_quorum_without_qdevice(case: &GuardInput<'_>) -> Result<(), 
             if parsed.config.quorum.device.is_none() {
                 continue;
             }
-            let (votes, up) = (parsed.votes(), step.up(parsed));
+            let votes = parsed.votes();
+            let up = step.up(parsed);
             let counted = votes.iter().filter(|(id, _)| up.contains(id));
             let present: u64 = counted.map(|(_, votes)| u64::from(*votes)).sum();
             let of_device = parsed.device_votes();

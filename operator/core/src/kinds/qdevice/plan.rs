@@ -289,7 +289,8 @@ fn entry(
     let unfit = |message: String| Obstacle::stop(Blocker::DeviceUnfit, message);
     if let Some(node) = desired.nodes.iter().find(|node| node.votes.is_some_and(|votes| votes != 1))
     {
-        let (name, votes) = (&node.name, node.votes.unwrap_or_default());
+        let name = &node.name;
+        let votes = node.votes.unwrap_or_default();
         return unfit(format!(
             "the spec gives {name} {votes} votes, but a QDevice requires one vote per node"
         ));
@@ -308,7 +309,8 @@ fn entry(
         AlgorithmWish::Auto | AlgorithmWish::FfSplit | AlgorithmWish::Lms => return Ok(None),
     };
     if let Some(node) = config.nodes.iter().find(|node| node.votes() != 1) {
-        let (name, votes) = (&node.name, node.votes());
+        let name = &node.name;
+        let votes = node.votes();
         let cure = Field::of_cluster(format!("nodes[{name}].votes")).set(1);
         let message =
             format!("{name} has {votes} votes, but a QDevice requires one vote per node; {STEP}");
@@ -442,8 +444,10 @@ fn certify(
 ) -> Result<(), Obstacle> {
     let DesiredQdevice { source, address, entry: _, generation } = wanted;
     let cluster = builder.config().cluster_name.clone();
-    let (witness, generation) = (*address, *generation);
-    let (hosts, authority) = (list(requesting), authority.certificate.clone());
+    let witness = *address;
+    let generation = *generation;
+    let hosts = list(requesting);
+    let authority = authority.certificate.clone();
     match source {
         Source::Witness(name, _) => {
             let request = Action::RequestCertificate { cluster, authority, witness, generation };
@@ -455,7 +459,8 @@ fn certify(
         Source::Secret { name, .. } => {
             let observed = builder.context().situation.observed;
             let import = |host: &HostName| {
-                let (cluster, authority) = (cluster.clone(), authority.clone());
+                let cluster = cluster.clone();
+                let authority = authority.clone();
                 let recipient = sealing_key(host, observed.hosts.get(host))?;
                 let import = Action::ImportCertificate {
                     cluster,

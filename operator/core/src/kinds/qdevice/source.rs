@@ -54,7 +54,8 @@ impl<'a> Source<'a> {
                 Ok((Self::Witness(witness, view), reached_at(witness, *address, view)?))
             }
             Voter::External { address, secret } => {
-                let (view, address) = (observed.secret.as_ref(), *address);
+                let view = observed.secret.as_ref();
+                let address = *address;
                 Ok((Self::Secret { name: secret, view, address }, address))
             }
         }

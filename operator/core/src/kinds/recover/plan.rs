@@ -62,7 +62,8 @@ pub fn later() -> Vec<String> {
 fn summary(baseline: &Baseline<'_>) -> String {
     let living = baseline.hosts_up();
     let dead = host_list(baseline.in_state(MemberState::Dead).map(|(_, member)| member.node));
-    let (all, of_device) = (baseline.expected_votes(), baseline.config.qdevice_votes());
+    let all = baseline.expected_votes();
+    let of_device = baseline.config.qdevice_votes();
     let theirs = expected(&baseline.config.node_votes()) - baseline.surviving_votes();
     let warning = if is_quorate(theirs, all) {
         format!(

@@ -78,7 +78,8 @@ impl<'a> Quorate<'a> {
         // An agent that restarted during the edit may know only the running version.
         let informed = members().filter(|member| member.view.loaded_file().is_some());
         let first = *informed.min_by_key(|member| member.view.running_version)?;
-        let (file, authkey) = (first.view.loaded_file()?, first.view.authkey);
+        let file = first.view.loaded_file()?;
+        let authkey = first.view.authkey;
         let runs_file = |view: &HostView| {
             view.running_version == file.version
                 && view.loaded_file().is_none_or(|other| other.digest == file.digest)
@@ -152,7 +153,8 @@ impl<'a> Quorate<'a> {
         if !has_file || !addresses::has_all(view, entry) {
             return None;
         }
-        let (host, mut stages) = (&node.host, Vec::new());
+        let host = &node.host;
+        let mut stages = Vec::new();
         let ahead = || self.ahead.iter().map(|member| &member.node.host);
         let mut summary = format!("Start corosync on {host}");
         let rejoin = Action::RejoinCluster { generation: None };
@@ -178,7 +180,8 @@ impl<'a> Quorate<'a> {
         member: Member<'_>,
         listed: &Node,
     ) -> Option<Plan<Proposed>> {
-        let (host, view) = (&member.node.host, member.view);
+        let host = &member.node.host;
+        let view = member.view;
         let own = view.authkey.map(|key| key.fingerprint);
         let needed_key = self.authkey.filter(|key| Some(key.fingerprint) != own);
         let what = match (self.has_wrong_file(view), needed_key.is_some()) {

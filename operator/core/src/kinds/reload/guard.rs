@@ -17,7 +17,9 @@ pub(crate) fn check_addresses_unchanged(case: &GuardInput<'_>) -> Result<(), Ref
             for (link, old) in &node.addresses {
                 let new = step.config.config.node(node.id).and_then(|new| new.addresses.get(link));
                 if new.is_some_and(|new| new != old) {
-                    let (stage, node, link) = (step.number, node.id, *link);
+                    let stage = step.number;
+                    let node = node.id;
+                    let link = *link;
                     return Err(Refusal::AddressMoves { stage, node, link });
                 }
             }
@@ -32,8 +34,10 @@ pub(crate) fn check_addresses_unchanged(case: &GuardInput<'_>) -> Result<(), Ref
 pub(crate) fn check_ports_unchanged(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
-        let (old, new) = (&before.config, &step.config.config);
-        let (was, is) = (old.links(), new.links());
+        let old = &before.config;
+        let new = &step.config.config;
+        let was = old.links();
+        let is = new.links();
         let mut both = was.intersection(&is);
         if let Some(link) = both.find(|link| old.port(**link) != new.port(**link)) {
             return Err(Refusal::PortMoves { stage: step.number, link: *link });
@@ -47,7 +51,8 @@ pub(crate) fn check_ports_unchanged(case: &GuardInput<'_>) -> Result<(), Refusal
 /// (corosync.md 5.3).
 pub(crate) fn check_ping_intervals(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
-        let (new, old) = (&step.config.config, step.before.as_ref().map(|parsed| &parsed.config));
+        let new = &step.config.config;
+        let old = step.before.as_ref().map(|parsed| &parsed.config);
         let was =
             |link| old.is_some_and(|old| old.has_link(link) && old.is_pinged_too_rarely(link));
         let is_late = |link: &LinkNumber| new.is_pinged_too_rarely(*link) && !was(*link);
@@ -126,7 +131,8 @@ pub(crate) fn check_pairs_keep_verified_link(case: &GuardInput<'_>) -> Result<()
             let connected = working[one][other] & working[other][one];
             let verified = addresses[one] & addresses[other] & connected;
             if let Some(stage) = loses_all(&stages, one, other, verified) {
-                let (one, other) = (ids[one], ids[other]);
+                let one = ids[one];
+                let other = ids[other];
                 return Err(Refusal::NoVerifiedLink { stage, one, other });
             }
         }
@@ -200,11 +206,13 @@ fn working(case: &GuardInput<'_>, parent: &ParsedConfig, id: NodeId, ids: &[Node
 pub(crate) fn check_encryption_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
-        let (old, new) = (before.config.crypto(), step.config.config.crypto());
+        let old = before.config.crypto();
+        let new = step.config.config.crypto();
         let desired = case.situation.desired.totem;
         let desired = desired.cipher == Some(new.cipher) && desired.hash == Some(new.hash);
         if new != old && !desired {
-            let (cipher, hash) = (new.cipher, new.hash);
+            let cipher = new.cipher;
+            let hash = new.hash;
             return Err(Refusal::CryptoMoves { stage: step.number, cipher, hash });
         }
     }
@@ -223,11 +231,13 @@ pub(crate) fn check_token_timeout_kept(case: &GuardInput<'_>) -> Result<(), Refu
     let managed = is_stated || is_reset;
     for step in &case.steps {
         let Some(before) = &step.before else { continue };
-        let (old, new) = (token(before), token(&step.config));
+        let old = token(before);
+        let new = token(&step.config);
         let loses_zero = counts_nodes(before) && !counts_nodes(&step.config);
         let same_nodes = before.ids() == step.config.ids();
         if new < old && (loses_zero || same_nodes && !managed) {
-            let (from_millis, to_millis) = (old, new);
+            let from_millis = old;
+            let to_millis = new;
             return Err(Refusal::TokenShrinks { stage: step.number, from_millis, to_millis });
         }
     }

@@ -25,7 +25,8 @@ pub struct Goal {
 
 /// Returns the pending change, if any.
 pub fn goal(PlanContext { situation, baseline }: PlanContext<'_>) -> Option<Goal> {
-    let (desired, config) = (situation.desired, &baseline.config);
+    let desired = situation.desired;
+    let config = &baseline.config;
     let mut goal = Goal::default();
     let left_over = temporary_timers::left_by_key_switch(desired, &baseline.document, config);
     for key in situation.unset_keys.iter().filter(|key| key.is_set_in(config)).chain(&left_over) {

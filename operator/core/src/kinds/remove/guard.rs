@@ -304,7 +304,8 @@ pub(crate) fn check_shared_storages(case: &GuardInput<'_>) -> Result<(), Refusal
             let mut unsaid =
                 known.into_iter().flat_map(|known| known.shared_storages.difference(declared));
             if let Some(storage) = unsaid.next() {
-                let (host, storage) = (host.clone(), storage.clone());
+                let host = host.clone();
+                let storage = storage.clone();
                 return Err(Refusal::StorageShared { stage: step.number, host, storage });
             }
         }

@@ -24,7 +24,8 @@ pub fn clean_up_cluster(
     gone: Member<'_>,
     keeps_guests: bool,
 ) -> Result<(), Obstacle> {
-    let (context, Member { node, view }) = (builder.context(), gone);
+    let context = builder.context();
+    let Member { node, view } = gone;
     let kept = if keeps_guests { view.guests.len() } else { 0 };
     if leftover_guests(context.situation.observed, &view.hostname) > kept {
         return Err(orphaned_guests(&node.host, view));

@@ -224,8 +224,8 @@ pub fn finish_removal(
     context: PlanContext<'_>,
     gone: Member<'_>,
 ) -> Result<Plan<Proposed>, Obstacle> {
-    let (PlanContext { situation: Situation { desired, observed, .. }, .. }, Member { node, view }) =
-        (context, gone);
+    let PlanContext { situation: Situation { desired, observed, .. }, .. } = context;
+    let Member { node, view } = gone;
     if context.situation.lacks_inventory(view) {
         return Err(guests_unknown(&node.host, view));
     }

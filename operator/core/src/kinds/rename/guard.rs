@@ -19,7 +19,8 @@ pub(crate) fn check_renames(case: &GuardInput<'_>) -> Result<(), Veto> {
             else {
                 return Err(Refusal::ActionMisplaced { stage, host: host.clone() }.into());
             };
-            let (config, takes_part) = (&step.config.config, step.stage.concerns(&node.host));
+            let config = &step.config.config;
+            let takes_part = step.stage.concerns(&node.host);
             // Other members may correct /etc/hosts alone, but only for a name that is in use already.
             let was_listed = case.parent.as_ref().is_some_and(|parent| lists(&parent.config, to));
             if !takes_part && !was_listed {

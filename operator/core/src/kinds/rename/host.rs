@@ -119,7 +119,8 @@ pub fn member_changes(files: &Files, own: &str, from: &NodeName, to: &NodeName) 
 }
 
 fn rename(files: &Files, own: &str, from: &NodeName, to: &NodeName, old_name: OldName) -> Changes {
-    let (from, to) = (from.as_str(), to.as_str());
+    let from = from.as_str();
+    let to = to.as_str();
     let edited = |(path, text): (&&'static str, &String)| {
         let has_name = |line: &str| {
             *path != POSTFIX || line.starts_with("myhostname") || line.starts_with("mydestination")

@@ -24,7 +24,8 @@ impl HostRule<'_> {
 
 /// Names the matchers in notifications.cfg with a rule that selects the old name and not the new one.
 pub(super) fn missing_new_name<'a>(config: &'a str, old: &str, new: &str) -> Vec<&'a str> {
-    let (mut matcher, mut found) = ("", Vec::new());
+    let mut matcher = "";
+    let mut found = Vec::new();
     for line in config.lines() {
         let (key, value) = line.trim().split_once(char::is_whitespace).unwrap_or_default();
         let value = value.trim();

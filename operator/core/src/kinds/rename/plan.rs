@@ -27,7 +27,8 @@ pub(crate) fn plan(
         Some((node, rename))
     });
     let Some((node, rename)) = due else { return Ok(None) };
-    let (member, OpenRename { from, to, progress, .. }) = (present(node, situation)?, rename);
+    let member = present(node, situation)?;
+    let OpenRename { from, to, progress, .. } = rename;
     let mut stages = Stages { builder: PlanBuilder::new(context)?, rename };
     if progress != Progress::PeersLeft {
         refuse_references(context, member, rename)?;
@@ -60,7 +61,8 @@ impl Stages<'_> {
     }
 
     fn check(&mut self) {
-        let (host, edit) = (self.rename.host, self.edit());
+        let host = self.rename.host;
+        let edit = self.edit();
         let summary =
             format!("Check that nothing on {host} depends on the name {}", self.rename.from);
         add_stage(&mut self.builder, summary, [(host, edit)], true);
@@ -105,13 +107,14 @@ impl Stages<'_> {
         else {
             return Ok(());
         };
-        let (summary, links) =
-            (format!("Name node {id} {name} in corosync.conf"), self.builder.links().clone());
+        let summary = format!("Name node {id} {name} in corosync.conf");
+        let links = self.builder.links().clone();
         self.builder.write(summary, &links, |document| edit::set_name(document, *id, name))
     }
 
     fn rename_host(&mut self, edits: Vec<(&HostName, HostEdit)>) {
-        let (host, to) = (self.rename.host, self.rename.to);
+        let host = self.rename.host;
+        let to = self.rename.to;
         let summary = format!(
             "Set the host name {to} on {host}, restart pve-cluster, move its guests, and renew its certificate"
         );
@@ -133,7 +136,8 @@ fn refuse_references(
     Member { node, view }: Member<'_>,
     rename: OpenRename<'_>,
 ) -> Result<(), Obstacle> {
-    let (from, mut found) = (rename.from.as_str(), Vec::new());
+    let from = rename.from.as_str();
+    let mut found = Vec::new();
     // The inventory lists the users of the host name, which stays on the way back.
     if rename.progress != Progress::OnlyOnHost {
         let inventory = view.inventory().ok_or_else(|| guests_unknown(&node.host, view))?;

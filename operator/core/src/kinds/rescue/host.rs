@@ -157,7 +157,8 @@ pub fn must_stay(stage: &Stage, observed: &HostState) -> bool {
 /// of the stage's files there, or an administrator has made an edit.
 #[must_use]
 pub fn may_replace(stage: &Stage, bytes: &[u8]) -> bool {
-    let (old, new) = (Document::parse(bytes), Document::parse(stage.config.text.as_bytes()));
+    let old = Document::parse(bytes);
+    let new = Document::parse(stage.config.text.as_bytes());
     old.version() < Some(stage.config.version) && only_adds_links(&old, &new)
 }
 

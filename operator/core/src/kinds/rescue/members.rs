@@ -107,7 +107,8 @@ impl<'a> Members<'a> {
         let newest = in_cluster.max_by_key(|file| file.config.version)?;
         let mut by_id = BTreeMap::new();
         for host in connected {
-            let (node, view) = (host.node, host.view);
+            let node = host.node;
+            let view = host.view;
             let mut listed = newest.config.nodes.iter();
             let Some(listed) = listed.find(|listed| listed.name == node.name) else { continue };
             // A rescue reloads corosync there, and may restart it.
@@ -171,7 +172,8 @@ impl<'a> Members<'a> {
         self.by_id.iter().any(|(id, Member { view, .. })| {
             self.by_id.range(..*id).any(|(peer, Member { view: of_peer, .. })| {
                 links.iter().all(|link| {
-                    let (there, back) = ((*link, *peer), (*link, *id));
+                    let there = (*link, *peer);
+                    let back = (*link, *id);
                     let is_down = view.link_faults.contains(&there);
                     let is_down_back = of_peer.link_faults.contains(&back);
                     view.lossy_links.contains(&there)
@@ -186,7 +188,8 @@ impl<'a> Members<'a> {
     /// Whether the daemons have left /etc/pve behind and disagree. No other repair applies then,
     /// because neither /etc/pve nor the running configuration is a common reference.
     pub fn is_rescue_unfinished(&self) -> bool {
-        let (members, version) = (|| self.by_id.values(), self.newest.config.version);
+        let members = || self.by_id.values();
+        let version = self.newest.config.version;
         let is_ahead = |it: &Member<'_>| it.runs_disk_file() && it.on_disk.config.version > version;
         let lags =
             |it: &Member<'_>| it.view.idle.is_some() || it.links() != self.base.config.links();

@@ -52,7 +52,8 @@ pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, O
     if !observed.hosts.values().any(shows_a_fault) {
         return Ok(None);
     }
-    let (leaving, files) = (situation.leaving(), Files::read(observed));
+    let leaving = situation.leaving();
+    let files = Files::read(observed);
     let members = Members::find(desired.nodes.iter().chain(&leaving), situation, &files);
     let Some(members) = members.filter(|members| !needs_ordinary_change(members)) else {
         return Ok(None);
@@ -144,8 +145,8 @@ impl Rescue {
             Stage { probes: probes.clone(), ..local(desired, summary, &conf, hosts, &action) }
         };
         let [summary, checks, adds] = self.summaries(&config, &baseline.hosts_up());
-        let (check, add) =
-            (stage(checks, Action::CheckRescueLink {}), stage(adds, Action::AddRescueLink {}));
+        let check = stage(checks, Action::CheckRescueLink {});
+        let add = stage(adds, Action::AddRescueLink {});
         let needed_secs = RELOAD_SECS + formation_secs(baseline.up().count());
         let stages = vec![
             Stage { limits: limits(desired, &config), ..check },
@@ -214,7 +215,8 @@ impl Rescue {
                 format!("Load the same links on every node, {RESTARTS}, then write /etc/pve"),
             ];
         }
-        let (old, new) = (list(self.old.iter()), list(self.new.iter()));
+        let old = list(self.old.iter());
+        let new = list(self.new.iter());
         let each =
             self.new.iter().map(|it| format!("link {it} (priority {})", config.link_priority(*it)));
         let each = each.collect::<Vec<_>>().join(", ");

@@ -66,7 +66,8 @@ pub fn goal(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Option<Goal> {
         let mut started = baseline.up().filter_map(|(_, m)| m.view.started_with.get(key));
         started.any(|started| *started != wanted)
     };
-    let (config, wanted) = (&baseline.config, &desired.totem);
+    let config = &baseline.config;
+    let wanted = &desired.totem;
     let transport = wanted.transport.filter(|wanted| {
         config.transport() != *wanted || runs_other(TRANSPORT, wanted.to_string())
     });

@@ -68,7 +68,9 @@ pub(crate) fn check_transport_matches_spec(case: &GuardInput<'_>) -> Result<(), 
 pub(crate) fn check_full_restarts(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         let Some(before) = step.before.as_ref().filter(|_| step.writes()) else { continue };
-        let (stage, old, new) = (step.number, &before.config, &step.config.config);
+        let stage = step.number;
+        let old = &before.config;
+        let new = &step.config.config;
         let moves = old.ip_version() != new.ip_version() || old.transport() != new.transport();
         if !step.stage.restarts_all() {
             if moves {
@@ -76,7 +78,8 @@ pub(crate) fn check_full_restarts(case: &GuardInput<'_>) -> Result<(), Refusal> 
             }
             continue;
         }
-        let (version, transport) = (new.ip_version().to_string(), new.transport().to_string());
+        let version = new.ip_version().to_string();
+        let transport = new.transport().to_string();
         let expected = [(IP_VERSION, version.as_str()), (TRANSPORT, transport.as_str())];
         let others = |id: &NodeId| {
             expected.iter().any(|(key, value)| runs_other(case, step, *id, key, value))
@@ -114,7 +117,8 @@ pub(crate) fn check_rollback(case: &GuardInput<'_>, step: &Step<'_>) -> Result<(
     if step.stage.restarts_all() {
         return check_returns_to_previous(case, step);
     }
-    let (stage, new) = (step.number, &step.config.config);
+    let stage = step.number;
+    let new = &step.config.config;
     let (parent, back) =
         case.parent.as_ref().zip(step.back.as_ref()).ok_or(Refusal::NoWayBack { stage })?;
     let origin = without_removed_quorum_settings(parent, &step.config);

@@ -22,7 +22,8 @@ pub(crate) fn has_unmanaged_edits(
     if !document.problems().is_empty() {
         return settings(text).ne(settings(running));
     }
-    let (old, new) = (flat(&Document::parse(running.as_bytes())), flat(&document));
+    let old = flat(&Document::parse(running.as_bytes()));
+    let new = flat(&document);
     let mut edited = old.keys().chain(new.keys()).filter(|key| old.get(*key) != new.get(*key));
     edited.any(|key| key != "totem.config_version" && !is_managed(desired, key))
 }

@@ -47,7 +47,9 @@ fn plan_on(
     let Situation { desired, observed, health, .. } = situation;
     let host = &member.node.host;
     let health = health.get(host).filter(|health| health.has_the_clusters_files(member.view))?;
-    let (mut restore, mut overwrite, mut dismiss) = (Vec::new(), Vec::new(), Vec::new());
+    let mut restore = Vec::new();
+    let mut overwrite = Vec::new();
+    let mut dismiss = Vec::new();
     for write in &health.lost_writes {
         match write.conflict {
             _ if symptoms.keep_current.contains(&write.id) => dismiss.push(write),

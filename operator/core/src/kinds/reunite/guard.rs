@@ -18,7 +18,8 @@ pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Veto> {
     };
     check_all(check, |action| *action == Action::Repair(RepairAction::CheckReunion {}))?;
     check_all(restart, |action| *action == Action::Repair(RepairAction::Reunite {}))?;
-    let (new, stage) = (&restart.config, restart.number);
+    let new = &restart.config;
+    let stage = restart.number;
     if check.config.conf != new.conf || settings(&parent.document) != settings(&new.document) {
         return Err(Refusal::OtherText { stage }.into());
     }

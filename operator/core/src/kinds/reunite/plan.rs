@@ -145,7 +145,8 @@ fn choose<'a>(
 
 impl std::fmt::Display for Candidate<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (conf, owner) = (&self.file.conf, self.owners.iter().take(3).map(|it| it.node));
+        let conf = &self.file.conf;
+        let owner = self.owners.iter().take(3).map(|it| it.node);
         write!(
             f,
             "version {} on {} ({:.12})",

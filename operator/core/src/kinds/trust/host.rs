@@ -27,7 +27,8 @@ mod tests {
 
     #[test]
     fn only_the_old_address_of_the_named_node_is_replaced() {
-        let (from, to) = ("10.0.0.1".parse().unwrap(), "10.6.0.1".parse().unwrap());
+        let from = "10.0.0.1".parse().unwrap();
+        let to = "10.6.0.1".parse().unwrap();
         let moves = [MovedName { node: "n1".parse().unwrap(), from, to }];
         let kept = "# 10.0.0.1 n1\n10.0.0.1 backup # n1\n10.0.0.11 n1\n10.0.0.1 n10\n\n";
         let text = format!("{kept} 10.0.0.1\tn1.example.com pvelocalhost # 10.0.0.1");

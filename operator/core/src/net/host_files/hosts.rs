@@ -49,7 +49,8 @@ impl Owners {
                 addresses.entry(name.to_ascii_lowercase()).or_insert(address);
             }
         }
-        let (hostname, mut domains) = (hostname.to_ascii_lowercase(), BTreeSet::new());
+        let hostname = hostname.to_ascii_lowercase();
+        let mut domains = BTreeSet::new();
         for (address, names) in node_entries(files) {
             for name in names.iter().map(|name| name.to_ascii_lowercase()) {
                 let (label, domain) = split_name(&name);
@@ -80,7 +81,8 @@ impl Owners {
 /// The names that a rename would edit, so that the planner waits for no other. The bounds are those of
 /// the host's status.
 pub(super) fn known_names(files: &Files, hostname: &str) -> BTreeSet<(String, IpAddr)> {
-    let (owners, mut known) = (Owners::of(files, hostname), BTreeSet::new());
+    let owners = Owners::of(files, hostname);
+    let mut known = BTreeSet::new();
     for (address, names) in node_entries(files) {
         for (label, _) in names.iter().map(|name| split_name(name)) {
             let fits = (1..=63).contains(&label.len()) && known.len() < 256;
@@ -120,9 +122,12 @@ pub(crate) fn renamed_hosts(
 /// The new name takes the place of the old one, because a reverse lookup returns the first name.
 fn renamed_line(line: &str, from: &str, to: &str, old_name: OldName) -> String {
     let words = line.split('#').next().unwrap_or(line).trim_end();
-    let (mut text, mut aliases, mut new_names) = (String::new(), String::new(), BTreeSet::new());
+    let mut text = String::new();
+    let mut aliases = String::new();
+    let mut new_names = BTreeSet::new();
     for piece in words.split_inclusive(char::is_whitespace) {
-        let (word, is_address) = (piece.trim_end(), text.trim().is_empty());
+        let word = piece.trim_end();
+        let is_address = text.trim().is_empty();
         let (label, domain) = split_name(word);
         let is_old = label.eq_ignore_ascii_case(from);
         if is_address || !is_old && label != to {

@@ -32,7 +32,8 @@ impl LinkFigures {
 
     fn label(self) -> String {
         let Self { link, class, round_trip_us, priority: _ } = self;
-        let (millis, tenths) = (round_trip_us / 1000, round_trip_us % 1000 / 100);
+        let millis = round_trip_us / 1000;
+        let tenths = round_trip_us % 1000 / 100;
         format!("link {link} ({class}, {millis}.{tenths} ms)")
     }
 }

@@ -32,7 +32,8 @@ impl Limits {
     pub(super) fn lost(self, lost: u64, sent: u64) -> String {
         let per_mille = lost.saturating_mul(1000).div_ceil(sent.max(1));
         let percent = format!("{}.{}", per_mille / 10, per_mille % 10);
-        let (percent, limit) = (percent.trim_end_matches(".0"), self.loss_percent);
+        let percent = percent.trim_end_matches(".0");
+        let limit = self.loss_percent;
         format!("packet loss is {percent}% ({lost} of {sent}), above the limit of {limit}%")
     }
 }

@@ -86,7 +86,8 @@ mod tests {
     fn refusal_rate(p: f64, loss_percent: u32) -> f64 {
         let limits = Limits { loss_percent, ..Limits::default() };
         // The probability that the measurement still runs, by the number of lost packets.
-        let (mut running, mut refused) = (vec![1.0], 0.0);
+        let mut running = vec![1.0];
+        let mut refused = 0.0;
         for sent in 1..=MOST {
             running.push(0.0);
             for lost in (0..running.len()).rev() {

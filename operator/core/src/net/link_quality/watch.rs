@@ -178,7 +178,8 @@ impl LinkWatch {
         let is_slow = self.reported.class == LinkClass::Slow;
         let threshold = if is_slow { limits.slow_us() * 3 / 4 } else { limits.slow_us() };
         (median > threshold).then(|| {
-            let (latency, limit) = (millis(median), millis(limits.slow_us()));
+            let latency = millis(median);
+            let limit = millis(limits.slow_us());
             let because = format!("latency is {latency}, above the warning threshold of {limit}");
             Judged { class: LinkClass::Slow, because: Some(because) }
         })

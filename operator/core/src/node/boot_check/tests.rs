@@ -129,7 +129,8 @@ fn a_quorate_peer_overrides_a_peer_without_quorum() {
 
 #[test]
 fn the_newest_answer_counts_unless_two_files_share_its_version() {
-    let (removed, listed) = (text(7, &ALL[..2]), text(6, &ALL));
+    let removed = text(7, &ALL[..2]);
+    let listed = text(6, &ALL);
     let answers = [said(Weight::Change, listed.clone()), said(Weight::Quorate, removed.clone())];
     assert!(is_held(&own().decide(&answers, None)));
     let same = [said(Weight::Change, listed.clone()), said(Weight::Quorate, text(6, &ALL[1..]))];
@@ -154,7 +155,8 @@ fn a_block_stays_until_a_quorate_or_newer_answer_lifts_it() {
 
 #[test]
 fn one_answer_from_a_quorate_member_is_enough() {
-    let (own, newer) = (own(), text(6, &ALL));
+    let own = own();
+    let newer = text(6, &ALL);
     assert!(own.is_settled_by(&said(Weight::Quorate, newer.clone())));
     assert!(!own.is_settled_by(&said(Weight::Alone, newer.clone())));
     assert!(!own.is_settled_by(&said(Weight::Change, newer)));

@@ -134,7 +134,8 @@ fn an_unconfirmed_stage_ends_the_wait_to_rearm_ha_and_to_restore_the_votes() {
         let lowers = Action::SetExpectedVotes { votes: 1, dead: [].into() };
         ledger.begin_stage(&me(), StageStart { disarmed: true, ..start(Course::Local, lowers) });
         ledger.end_stage(&me(), end(result));
-        let (since, overdue) = (at("a", 2000), result != Confirmed);
+        let since = at("a", 2000);
+        let overdue = result != Confirmed;
         let disarmed = Disarmed { change: CHANGE, since: since.clone(), seen: false, overdue };
         assert_eq!(ledger.disarmed, Some(disarmed));
         assert_eq!(ledger.lowered, Some(Lowered { change: CHANGE, since, overdue }));

@@ -265,7 +265,8 @@ impl Situation<'_> {
     /// nodelist. On a standalone host the stored addresses show a manual separation, and are kept
     /// until its cluster has released it.
     fn node_addresses(&self) -> Verdict {
-        let (current, stored) = (&self.state.others, &self.ledger.node_addresses);
+        let current = &self.state.others;
+        let stored = &self.ledger.node_addresses;
         let is_released = self.cluster_uid.is_none() && self.pause == Pause::Active;
         if is_released && self.is_standalone() && !stored.is_empty() {
             return Verdict::Record(Note::NodeAddresses(BTreeMap::new()));

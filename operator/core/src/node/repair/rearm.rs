@@ -93,7 +93,8 @@ mod tests {
 
     #[test]
     fn the_lowest_node_rearms_after_five_minutes_and_the_next_one_later() {
-        let (note, ha) = (note(false, true), ha(Arming::Disarmed, None));
+        let note = note(false, true);
+        let ha = ha(Arming::Disarmed, None);
         assert_eq!(duty_at(&note, ha, 300_999, 0, true), RearmAction::Nothing);
         assert_eq!(duty_at(&note, ha, 301_000, 0, true), RearmAction::Arm);
         assert_eq!(duty_at(&note, ha, 301_000, 1, true), RearmAction::Nothing);

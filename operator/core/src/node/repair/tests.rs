@@ -77,7 +77,8 @@ fn survivors_without_quorum_load_a_file_that_none_of_them_runs() {
         members: members.into(),
         ..CorosyncView::default()
     });
-    let (pmxcfs_conf, disk_conf) = (file.clone(), file);
+    let pmxcfs_conf = file.clone();
+    let disk_conf = file;
     let situation = Situation {
         me: &"n1".parse().unwrap(),
         state: &HostState { corosync, pmxcfs_conf, disk_conf, ..HostState::default() },

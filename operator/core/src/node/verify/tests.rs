@@ -115,7 +115,8 @@ fn each_probe_reads_the_running_daemon() {
 
 #[test]
 fn each_probed_link_must_be_connected_to_every_other_member() {
-    let (stage, mut observed) = (stage(&[0, 1]), good());
+    let stage = stage(&[0, 1]);
+    let mut observed = good();
     let down = |link| Err(CheckFailure::LinkDown { link, node: node(2) });
     let second = LinkNumber::try_from(1).unwrap();
     assert_eq!(holds(&stage, Some(node(1)), &observed), down(second));
@@ -138,7 +139,8 @@ fn full_restart_checks_the_start_values() {
         );
         ConfText::new(ConfigVersion(version), text)
     };
-    let (new, back) = (text(5, "ipv4"), text(6, "ipv4-6"));
+    let new = text(5, "ipv4");
+    let back = text(6, "ipv4-6");
     let course = Course::Outage;
     let stage = Stage { course, config: new.clone(), back: Some(back.clone()), ..stage(&[]) };
     let runs = |conf: &ConfText, started: &str| {

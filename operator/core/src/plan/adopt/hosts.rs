@@ -113,7 +113,8 @@ pub fn places(view: &HostView) -> String {
     }
     let file = |file: &Option<FileView>| file.as_ref().map_or("none".to_owned(), named);
     let running = view.running_version.map_or("nothing".to_owned(), |v| format!("version {v}"));
-    let (pmxcfs, disk) = (file(&view.pmxcfs_file), file(&view.disk_file));
+    let pmxcfs = file(&view.pmxcfs_file);
+    let disk = file(&view.disk_file);
     format!("/etc/pve {pmxcfs}; /etc/corosync {disk}; running {running}")
 }
 

@@ -147,7 +147,9 @@ fn parse_and_lint(text: &str) -> (Document, Findings) {
         let stops_corosync =
             finding.reader == Reader::Corosync3 && finding.effect == Effect::Refuses;
         let line = finding.line.map(|line| format!("line {line}: ")).unwrap_or_default();
-        let (reader, effect, code) = (finding.reader, finding.effect, finding.code);
+        let reader = finding.reader;
+        let effect = finding.effect;
+        let code = finding.code;
         let message = format!("{line}{reader} {effect}: {} [{code}]", finding.message);
         let kind = if stops_corosync && is_understood { Kind::Refusal } else { Kind::Trap };
         found.add(kind, message);

@@ -145,7 +145,8 @@ fn token(config: &Config, totem: &mut TotemOptions, found: &mut Findings) {
 
 /// Sets both cipher and hash, or neither, as a spec requires. `secauth: on` implies both.
 fn crypto(config: &Config, totem: &mut TotemOptions, found: &mut Findings) {
-    let (now, written) = (config.crypto(), totem.cipher.is_some() || totem.hash.is_some());
+    let now = config.crypto();
+    let written = totem.cipher.is_some() || totem.hash.is_some();
     let pair = (now.cipher == Cipher::None) == (now.hash == Hash::None);
     (totem.cipher, totem.hash) = (None, None);
     if pair && (written || config.secauth) {

@@ -155,7 +155,8 @@ fn ignores_interface_keys_generated_for_udpu() {
 #[test]
 fn ignores_the_spelling_of_numbers() {
     let spelled = TEXT.replace("token: 5000", "token: 05000");
-    let (text, cmap) = (spelled.as_bytes(), cmap());
+    let text = spelled.as_bytes();
+    let cmap = cmap();
     assert_eq!(of_host(&Places { pmxcfs: text, disk: Some(text), cmap: Some(&cmap) }), []);
 }
 
@@ -214,7 +215,8 @@ fn reports_each_kind_of_managed_key() {
     let keys = |from, to| edited(from, to).into_iter().map(|row| row.key).collect::<Vec<_>>();
     let key = "totem.interface[0].knet_link_priority";
     assert_eq!(keys("knet_link_priority: 5", "knet_link_priority: 9"), [key]);
-    let (from, to) = ("nodeid: 2\n    quorum_votes: 1", "nodeid: 2\n    quorum_votes: 3");
+    let from = "nodeid: 2\n    quorum_votes: 1";
+    let to = "nodeid: 2\n    quorum_votes: 3";
     assert_eq!(keys(from, to), ["nodelist.node[n2].quorum_votes"]);
     assert_eq!(keys("link_mode: passive", "link_mode: active"), ["totem.link_mode"]);
     assert_eq!(keys("10.0.1.3", "10.9.1.3"), ["nodelist.node[n3].ring1_addr"]);

@@ -95,7 +95,8 @@ fn a_reconnected_away_member_takes_part() {
 #[test]
 fn a_node_joins_while_a_member_is_away_if_quorum_holds_throughout() {
     let joining = |members: u32| {
-        let (mut world, mut larger) = (World::running(members, &[0]), World::new(members + 1));
+        let mut world = World::running(members, &[0]);
+        let mut larger = World::new(members + 1);
         world.observed.hosts.insert(host(members + 1), larger.host(members + 1).clone());
         world.desired.nodes.extend(larger.desired.nodes.pop());
         world.away(members)
@@ -115,7 +116,8 @@ fn changes_that_need_all_members_wait_for_an_away_member() {
         |world| world.desired.totem.link_mode = Some(LinkMode::Active),
         |world| world.desired.totem.ip_version = Some(IpVersion::Ipv4),
         |world| {
-            let (cipher, hash) = (Some(Cipher::Aes256), Some(Hash::Sha512));
+            let cipher = Some(Cipher::Aes256);
+            let hash = Some(Hash::Sha512);
             world.desired.totem = TotemOptions { cipher, hash, ..TotemOptions::default() };
         },
     ];
@@ -130,7 +132,8 @@ fn changes_that_need_all_members_wait_for_an_away_member() {
 #[test]
 fn changes_that_work_without_an_away_member_come_first() {
     let mut world = repair();
-    let (cipher, hash) = (Some(Cipher::Aes256), Some(Hash::Sha512));
+    let cipher = Some(Cipher::Aes256);
+    let hash = Some(Hash::Sha512);
     world.desired.totem =
         TotemOptions { cipher, hash, token_millis: Some(5000), ..TotemOptions::default() };
     let output = round(&mut world);

@@ -382,7 +382,8 @@ fn members_with_different_authkeys_are_not_reloaded() {
     differ(&mut world);
     replace_in_config(&mut world, "  secauth: on\n", "");
     assert_eq!(world.propose().report.state, State::Settled);
-    let (cipher, hash) = (Some(Cipher::Aes256), Some(Hash::Sha256));
+    let cipher = Some(Cipher::Aes256);
+    let hash = Some(Hash::Sha256);
     world.desired.totem = TotemOptions { cipher, hash, ..TotemOptions::default() };
     blocks(&world, Blocker::AuthkeysDiffer, "n3");
 }
@@ -437,7 +438,8 @@ fn members_that_fail_the_join_requirements_only_cause_warnings() {
     world.host(1).fitness.lacks_ssh = true;
     world.host(1).fitness.clock_ahead_secs = Some(0);
     world.host(3).fitness.clock_ahead_secs = Some(9);
-    let (name, own) = ("n1".to_owned(), "10.0.0.1".parse().unwrap());
+    let name = "n1".to_owned();
+    let own = "10.0.0.1".parse().unwrap();
     let here = ["10.0.0.9".parse().unwrap()].into();
     world.host(2).fitness.stray_names = vec![StrayName { name, here, own }];
     let report = world.propose().report;

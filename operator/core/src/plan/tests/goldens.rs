@@ -155,7 +155,9 @@ fn a_key_switch_shortens_only_the_ping_intervals_that_the_file_does_not_state() 
         [0, 1].map(|number| config.pings_millis(link(number)))
     };
     let pings: Vec<_> = proven(&world).stages.iter().map(pings).collect();
-    let (usual, quick, stated) = ((781, 1562), (199, 1562), (500, 1562));
+    let usual = (781, 1562);
+    let quick = (199, 1562);
+    let stated = (500, 1562);
     assert_eq!(pings, [[usual, stated], [quick, stated], [usual, stated]]);
 }
 
@@ -567,7 +569,8 @@ fn logging_options_change_in_one_stage() {
 #[test]
 fn equivalent_logging_values_are_not_rewritten() {
     let mut world = World::running(2, &[0]);
-    let (debug, syslog_priority) = (Some(Debugging::Off), Some(Priority::Err));
+    let debug = Some(Debugging::Off);
+    let syslog_priority = Some(Priority::Err);
     world.desired.logging = LoggingOptions { debug, syslog_priority, to_syslog: Some(Switch::Yes) };
     let written = "to_syslog: on\n  syslog_priority: error";
     world.rewrite(|text| text.replace("to_syslog: yes", written));

@@ -83,7 +83,8 @@ fn all_conflicts_are_refused_by_name() {
     let mut world = importing();
     world.host(2).guests = [101, 200].into();
     set_storages(&mut world, 1, "dir: tank\n\tpath /tank\n");
-    let (kind, name) = (ReferenceKind::CephService, "osd.0".to_owned());
+    let kind = ReferenceKind::CephService;
+    let name = "osd.0".to_owned();
     world.host(3).references = [Reference { kind, name, names_others: false }].into();
     assert_eq!(
         blocked(&world, Blocker::ImportConflict),

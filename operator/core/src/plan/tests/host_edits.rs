@@ -31,7 +31,8 @@ pub(crate) fn ip(text: &str) -> IpAddr {
 impl Case {
     /// Three nodes whose names resolve to link 0.
     fn new() -> Self {
-        let (mut world, mut setup) = (World::running(3, &[0]), HostSetup::default());
+        let mut world = World::running(3, &[0]);
+        let mut setup = HostSetup::default();
         for number in 1..=3 {
             let address = format!("10.0.0.{number}");
             world.host(number).cards =
@@ -57,7 +58,8 @@ impl Case {
     }
 
     pub(crate) fn renaming() -> Self {
-        let (mut case, [from, to]) = (Self::new(), ["n3", "b1"].map(|name| name.parse().unwrap()));
+        let mut case = Self::new();
+        let [from, to] = ["n3", "b1"].map(|name| name.parse().unwrap());
         case.world.desired.nodes[2].name = "b1".parse().unwrap();
         case.setup.renames.insert(host(3), Rename::new(from, to));
         case
@@ -94,7 +96,8 @@ impl Case {
     }
 
     fn with_ha_guest_on_n3(mut self) -> Self {
-        let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
+        let kind = ReferenceKind::HaResource;
+        let name = "vm:100".to_owned();
         self.world.host(3).references = [Reference { kind, name, names_others: false }].into();
         self
     }

@@ -78,7 +78,8 @@ fn cleaning_a_manually_removed_node_needs_approval_under_every_rollout() {
 #[test]
 fn the_tombstone_of_an_earlier_membership_does_not_hide_a_manual_removal() {
     let mut world = removed_manually();
-    let (name, machine_id) = ("n4".parse().unwrap(), world.host(4).machine_id.clone());
+    let name = "n4".parse().unwrap();
+    let machine_id = world.host(4).machine_id.clone();
     let old = Tombstone { name, node_id: id(9), machine_id, keeps_key: None, lives_alone: false };
     world.observed.hosts.values_mut().for_each(|view| view.tombstones = [old.clone()].into());
     // `pvecm delnode` on a running node also sends it the nodelist without it.

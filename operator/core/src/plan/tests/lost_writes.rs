@@ -70,11 +70,13 @@ fn only_guests_without_a_conflict_are_restored_unless_the_spec_decides() {
 #[test]
 fn the_history_with_the_latest_version_restores_a_guest() {
     let lost = |id: &str, time_secs| {
-        let (id, lost) = (id.to_owned(), Writing { time_secs, node: None });
+        let id = id.to_owned();
+        let lost = Writing { time_secs, node: None };
         let write = LostWrite { id, item: Item::Guest(100), conflict: None, lost, current: None };
         HostHealth { lost_writes: vec![write], ..HostHealth::default() }
     };
-    let (mut world, chosen) = (cluster(), Symptoms::default());
+    let mut world = cluster();
+    let chosen = Symptoms::default();
     let first: Reports = [(host(1), lost("old", 5))].into();
     let both: Reports = [(host(1), lost("old", 5)), (host(3), lost("new", 6))].into();
     assert_eq!(
@@ -94,7 +96,8 @@ fn the_history_with_the_latest_version_restores_a_guest() {
 
 #[test]
 fn a_plan_says_that_it_moves_a_guest() {
-    let (mut health, mut chosen) = (after_a_merge(), Symptoms::default());
+    let mut health = after_a_merge();
+    let mut chosen = Symptoms::default();
     let moved = Removal::Moved { to: "n3".to_owned() };
     health.get_mut(&host(2)).unwrap().lost_removals.insert("b".to_owned(), moved);
     chosen.keep_lost = ["b".to_owned()].into();
@@ -163,7 +166,8 @@ fn a_pmxcfs_in_local_mode_is_restarted() {
 
 #[test]
 fn a_pmxcfs_without_its_log_is_restarted_after_the_changes_of_the_spec() {
-    let (mut world, deleted) = (cluster(), symptoms(Code::DatabaseLogDeleted, &["n3"]));
+    let mut world = cluster();
+    let deleted = symptoms(Code::DatabaseLogDeleted, &["n3"]);
     let summary = next(&world, &Reports::new(), Some(&deleted)).unwrap();
     assert_eq!(summary, "Restart pve-cluster on n3, where it has lost its write-ahead log");
     world.desired.totem.token_millis = Some(5_000);
@@ -178,7 +182,8 @@ fn an_earlier_configuration_needs_both_the_offer_and_the_request() {
         [(host(2), HostHealth { restorable_guests, ..HostHealth::default() })].into();
     let withdrawn: Reports = [(host(2), HostHealth::default())].into();
     let asked = Symptoms { restore_guests: ["100-a".to_owned()].into(), ..Symptoms::default() };
-    let (world, unasked) = (cluster(), Symptoms::default());
+    let world = cluster();
+    let unasked = Symptoms::default();
     assert_eq!(
         next(&world, &offered, Some(&asked)).unwrap(),
         "Restore the configuration of guest 100 from the history of n2"

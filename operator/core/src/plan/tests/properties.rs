@@ -108,7 +108,8 @@ fn spoil(world: &mut World, (n, what): (u32, u8)) {
 
 /// Checks that the final configuration has the links and totem options of the spec.
 fn matches_spec(world: &World) -> Result<(), TestCaseError> {
-    let (config, desired) = (world.text(), &world.desired);
+    let config = world.text();
+    let desired = &world.desired;
     let numbers: Vec<_> = desired.links.iter().map(|wanted| wanted.number).collect();
     prop_assert_eq!(config.links().into_iter().collect::<Vec<_>>(), numbers);
     for wanted in &desired.links {

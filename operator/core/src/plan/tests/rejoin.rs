@@ -150,7 +150,8 @@ fn a_member_that_alone_lists_its_new_address_gets_the_clusters_file() {
 fn a_renumbered_member_never_gets_the_authkey() {
     let mut world = with_disk(ADDRESS);
     world.host(3).authkey = None;
-    let (plan, world) = (proven(&world), renumbered(world));
+    let plan = proven(&world);
+    let world = renumbered(world);
     assert!(is_blocked(&world));
     assert!(refusal(&world, &plan, |_, _| ()).to_string().contains("lacks an address"));
     let refused = refusal(&world, &plan, |_, stages| leave_alone(&mut stages[1]));
@@ -236,7 +237,8 @@ fn outrun_by_n1() -> World {
 
 #[test]
 fn a_raised_version_is_taken_back_before_the_member_that_it_has_locked_out_starts() {
-    let (mut world, health) = (outrun_by_n1(), finding_of_n3(Code::CorosyncOutdated));
+    let mut world = outrun_by_n1();
+    let health = finding_of_n3(Code::CorosyncOutdated);
     let rejoin = (host(3), Action::RejoinCluster { generation: None });
     let all = [(host(1), Action::RefreshStaleConfig {}), (host(1), Action::Reload {}), rejoin];
     for expected in [&all[..], &all[2..]] {
@@ -255,7 +257,8 @@ fn a_raised_version_is_taken_back_before_the_member_that_it_has_locked_out_start
 
 #[test]
 fn a_version_is_not_taken_back_with_another_edit_or_for_a_member_that_is_blocked() {
-    let (world, outrun) = (outrun_by_n1(), finding_of_n3(Code::CorosyncOutdated));
+    let world = outrun_by_n1();
+    let outrun = finding_of_n3(Code::CorosyncOutdated);
     let plan = propose(with_health(&world, &outrun)).planned.plan.unwrap();
     let mut edited = world.clone();
     edited.host(1).drift.push(drift_of("nodelist.node[n1].quorum_votes"));

@@ -310,7 +310,8 @@ fn references_block_a_removal_and_are_listed() {
         world.host(4).guests = [100].into();
         let planned = world.propose();
         assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
-        let (message, output) = (planned.report.sentence, format!("{} one, two", kind.plural()));
+        let message = planned.report.sentence;
+        let output = format!("{} one, two", kind.plural());
         assert!(message.contains("guests 100; ") && message.contains(&output), "{message}");
         world.host(4).guests.clear();
         let planned = world.propose();

@@ -133,7 +133,8 @@ fn a_node_with_a_guest_under_ha_does_not_become_standalone_alone() {
     let mut world = cut(cluster());
     world.desired.nodes.pop();
     world.host(3).lives_alone = true;
-    let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
+    let kind = ReferenceKind::HaResource;
+    let name = "vm:100".to_owned();
     world.host(3).references.insert(Reference { kind, name, names_others: false });
     let found = symptoms(Code::NodeCutOff, &["n3"]);
     assert_stalled(&world, &found, Cause::GuestWouldRunTwice, Blocker::StillReferenced);

@@ -67,7 +67,8 @@ fn a_link_is_added_without_the_ring_if_that_is_cut_or_lossy() {
         let interruption = Interruption::of(&plan.stages).to_string();
         assert!(interruption.contains("has stalled is restarted"), "{interruption}");
         assert!(add.summary.contains("restart corosync and pve-cluster"), "{}", add.summary);
-        let (old, back) = (world.host(1).disk_file.clone().unwrap(), add.back.clone().unwrap());
+        let old = world.host(1).disk_file.clone().unwrap();
+        let back = add.back.clone().unwrap();
         assert!(same_apart_from_version(old.text.unwrap().as_bytes(), back.text.as_bytes()));
         assert_eq!([add.config.version, back.version], [8, 9].map(ConfigVersion));
         projection::apply(&mut world.observed, &plan.stages);
@@ -123,7 +124,8 @@ fn a_link_that_replaces_the_failed_one_is_added_before_that_is_removed() {
 
 #[test]
 fn an_older_agent_never_gets_a_rescue() {
-    let (mut isolated, mut slow) = (cut(adding()), lossy());
+    let mut isolated = cut(adding());
+    let mut slow = lossy();
     isolated.host(3).fitness.features.remove(&Feature::RescueLink);
     slow.host(3).fitness.features.remove(&Feature::RescueLink);
     assert_eq!(state(&isolated), State::Blocked(Blocker::AgentTooOld));

@@ -14,7 +14,8 @@ use crate::situation::observed::AppliedStage;
 /// first stage, or it has not started.
 fn during_addition(mut world: World, result: Option<StageResult>) -> ManagedCluster {
     let plan = proven(&adding());
-    let (number, digest) = (ChangeNumber(9), Digest::of(b"plan"));
+    let number = ChangeNumber(9);
+    let digest = Digest::of(b"plan");
     world.observed.reserved_version = plan.stages[0].back.as_ref().unwrap().version;
     for view in world.observed.hosts.values_mut() {
         view.applied = result.map(|result| AppliedStage {

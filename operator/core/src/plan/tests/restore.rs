@@ -21,8 +21,8 @@ pub(super) fn bumped(text: &str) -> String {
 }
 
 pub(super) fn file(text: &str) -> FileView {
-    let (version, digest) =
-        (Document::parse(text.as_bytes()).version(), Digest::of(text.as_bytes()));
+    let version = Document::parse(text.as_bytes()).version();
+    let digest = Digest::of(text.as_bytes());
     FileView { version, digest, text: Some(text.to_owned()) }
 }
 
@@ -188,7 +188,8 @@ pub(super) fn refusal(
     plan: &Plan<Proposed>,
     alter: fn(&mut World, &mut Vec<Stage>),
 ) -> Refusal {
-    let (mut world, mut plan) = (world.clone(), plan.clone());
+    let mut world = world.clone();
+    let mut plan = plan.clone();
     alter(&mut world, &mut plan.stages);
     world.prove(plan).unwrap_err()
 }

@@ -121,7 +121,8 @@ impl Machine {
     }
 
     pub(super) fn on_key_failed(&mut self, why: &str) {
-        let (again_at, unfinished) = (self.now + RETRY_MS, self.unfinished());
+        let again_at = self.now + RETRY_MS;
+        let unfinished = self.unfinished();
         let Some(exchange) = &mut self.exchange else { return };
         exchange.installing = false;
         // A stage that has ended has deleted its spare copies of the keys. The error then means
@@ -157,7 +158,8 @@ impl Machine {
         if !self.waits_for_keys() {
             return;
         }
-        let (now, without) = (self.now, self.tally.without(Key::New));
+        let now = self.now;
+        let without = self.tally.without(Key::New);
         let asked_at = self.exchange.as_mut().map(|e| *e.asked_at.get_or_insert(now));
         let late = asked_at.is_some_and(|asked_at| now >= asked_at + INSTALL_MS);
         if let Some(without) = without.filter(|_| late) {

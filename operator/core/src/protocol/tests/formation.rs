@@ -5,7 +5,8 @@ use crate::change::Course;
 use crate::protocol::{Effect, Event, Outcome, Phase, Setup};
 
 fn forming(setup: Setup) -> Harness {
-    let (group, joining) = (ids([1]), ids([2, 3]));
+    let group = ids([1]);
+    let joining = ids([2, 3]);
     Harness::forming(Setup { course: Course::Start, group, joining, has_back: false, ..setup })
 }
 

@@ -187,7 +187,8 @@ fn finished_machine_only_answers_late_hosts() {
         let before = recovered(2, 3, outcome.clone());
         let record = before.recovered.map(|r| Record { restored: true, stopped: true, ..r });
         let keys = (course == Course::Write).then(|| keys(Key::New));
-        let (in_force, recovered) = (WhichConfig::Other, record);
+        let in_force = WhichConfig::Other;
+        let recovered = record;
         let mut harness = Harness::over(Setup {
             course,
             keys,
@@ -213,7 +214,8 @@ fn joiner_restarted_after_the_deadline_only_rolls_back() {
     let joins = |remaining_ms| {
         let before = recovered(3, 2, Phase::Going);
         let record = before.recovered.map(|record| Record { remaining_ms, ..record });
-        let (course, joining) = (Course::Start, ids([3]));
+        let course = Course::Start;
+        let joining = ids([3]);
         Harness::start(Setup { course, joining, recovered: record, ..setup(3, 2) })
     };
     assert!(joins(Some(5_000)).did(&Effect::Act));

@@ -89,7 +89,8 @@ fn finding(code: &'static Code, effect: Effect, line: usize, message: String) ->
 }
 
 fn dropped(entry: &Entry<'_>) -> Option<Finding> {
-    let (key, value) = (text(entry.key), text(entry.value));
+    let key = text(entry.key);
+    let value = text(entry.value);
     let Some(kind) = schema::kind(&key) else {
         let message =
             format!("Proxmox VE does not know `{key}` and drops this line with its next write");
@@ -190,7 +191,8 @@ fn next_id(entry: &Entry<'_>) -> Option<Finding> {
     let value = text(entry.value);
     let bounds = NEXT_ID.read(&value).ok()?;
     let bound = |key, default| bounds.get(key).map_or(Some(default), |value| whole(value));
-    let (lower, upper) = (bound("lower", 100)?, bound("upper", 1_000_000)?);
+    let lower = bound("lower", 100)?;
+    let upper = bound("upper", 1_000_000)?;
     let message = format!(
         "the lower bound {lower} is above the upper bound {upper}, so Proxmox VE cannot write \
          this file"

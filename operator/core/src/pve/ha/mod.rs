@@ -89,7 +89,8 @@ impl Ha {
         let asked = files.crm_commands.as_deref().and_then(last_asked);
         let read = Status::parse(files).and_then(|status| {
             let arming = status.arming()?;
-            let (state, obstacle) = (status.state(arming)?, status.obstacle(arming));
+            let state = status.state(arming)?;
+            let obstacle = status.obstacle(arming);
             Some(Self { state, arming, asked, obstacle })
         });
         read.unwrap_or(Self { asked, ..Self::default() })

@@ -126,7 +126,8 @@ impl<'a> Status<'a> {
 
     /// This node and the maintenance mode of HA.
     pub fn evacuation(&self) -> Evacuation {
-        let (node, services) = (&self.files.node, &self.manager.service_status);
+        let node = &self.files.node;
+        let services = &self.manager.service_status;
         let is_here =
             |it: &Service| it.needs_lock() && [&it.node, &it.target].contains(&&Some(node.clone()));
         let commands = self.files.crm_commands.iter().flat_map(|it| it.lines());
@@ -292,7 +293,8 @@ mod tests {
         let state = |manager: &Value, manager_lock| {
             Ha::read(&HaFiles { manager_lock, ..files("n1", manager, &waiting()) }).state
         };
-        let (mut busy, empty) = (guest_on("n3", "started"), manager(&json!({})));
+        let mut busy = guest_on("n3", "started");
+        let empty = manager(&json!({}));
         assert_eq!(state(&busy, true), HaState::Active);
         assert_eq!(state(&busy, false), HaState::Active, "it restarts");
         assert_eq!(state(&empty, true), HaState::Active);

@@ -121,7 +121,8 @@ pub fn is_other_cluster(old: &Config, new: &Config, own_name: &str) -> bool {
             .flat_map(|node| node.addresses.values().cloned().chain([node.name.to_string()]))
             .collect()
     };
-    let (before, after) = (others(old), others(new));
+    let before = others(old);
+    let after = others(new);
     let has_only_strangers = !before.is_empty() && !after.is_empty() && before.is_disjoint(&after);
     old.cluster_name != new.cluster_name || has_only_strangers
 }
@@ -257,7 +258,8 @@ impl Lineage {
         let shared = self.shared_with(&group.peers);
         let survived = old.newest_in(new).unwrap_or(0);
         let is_proven = new.not_in(old).chain([new.tip]).any(|it| it.version <= old.tip.version);
-        let (tip, is_replaced) = (old.tip.version, old.file != new.file);
+        let tip = old.tip.version;
+        let is_replaced = old.file != new.file;
         let mut merge =
             Merge { tip, survived, shared, is_proven, is_replaced, dropped: Vec::new() };
         let gone = old.not_in(new).chain([old.tip]).filter(|it| it.version > merge.safe_up_to());

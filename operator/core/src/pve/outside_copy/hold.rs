@@ -248,7 +248,8 @@ impl Hold {
 
     /// The old form of backup jobs waits for the last guest.
     fn split_crontab(&self, staying: &[Guest<'_>], remarks: &mut Vec<String>) -> (String, String) {
-        let (present, held) = (self.text(CRON.path), self.text(CRON.held));
+        let present = self.text(CRON.path);
+        let held = self.text(CRON.held);
         let is_job = |line: &&str| !line.starts_with('#') && line.contains("vzdump");
         if !staying.is_empty() {
             if held.lines().any(|line| is_job(&line)) {

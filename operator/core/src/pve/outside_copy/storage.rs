@@ -86,7 +86,8 @@ pub fn writer<'a>(storages: &str, id: &str, nodes: &'a BTreeSet<String>) -> Opti
 /// Only days that have a copy count, so neither a quiet month nor a wrong clock deletes the older ones.
 #[must_use]
 pub fn expired(copies: &BTreeMap<i64, i64>, keep_daily: usize) -> Vec<i64> {
-    let (mut days, mut expired) = (BTreeSet::new(), Vec::new());
+    let mut days = BTreeSet::new();
+    let mut expired = Vec::new();
     for (rank, (named, written)) in copies.iter().rev().enumerate() {
         let is_last_of_day = days.insert(written.div_euclid(86_400));
         let is_kept = rank < KEEP_LAST || (is_last_of_day && days.len() <= keep_daily);

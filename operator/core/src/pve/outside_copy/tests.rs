@@ -95,7 +95,8 @@ fn one_node_tries_even_if_none_has_the_storage() {
 
 #[test]
 fn a_busy_day_after_a_long_pause_keeps_the_earlier_days() {
-    let (day, today) = (86_400, 900 * 86_400);
+    let day = 86_400;
+    let today = 900 * 86_400;
     let times = [1, day, day + 1, 2 * day]
         .into_iter()
         .chain(today..today + 11)

@@ -12,7 +12,8 @@ impl Page {
     /// when the message says that the plan is refused.
     #[must_use]
     pub fn of(reason: &str, sentence: &str) -> Option<&'static Self> {
-        let (blockers, guards) = (Blocker::PAGES, Refusal::PAGES);
+        let blockers = Blocker::PAGES;
+        let guards = Refusal::PAGES;
         let (first, then) =
             if is_refusal(sentence) { (guards, blockers) } else { (blockers, guards) };
         first.iter().chain(then).chain(Cause::PAGES).find(|page| page.reason == reason)

@@ -77,7 +77,8 @@ struct Sides<'a> {
 
 impl Sides<'_> {
     fn firewall_switch(&self) -> Option<Conflict> {
-        let (node, users) = (self.node, describe_users(self.own.uses.get(ENABLE)?));
+        let node = self.node;
+        let users = describe_users(self.own.uses.get(ENABLE)?);
         let is_on = |side: &Catalog| side.definitions.contains_key(ENABLE);
         let (problem, remedy) = match (is_on(self.own), is_on(self.cluster)) {
             (true, false) => (
@@ -101,7 +102,8 @@ impl Sides<'_> {
     }
 
     fn reference(&self, name: &str, users: &BTreeSet<u32>) -> Option<Conflict> {
-        let (node, (kind, id)) = (self.node, split_name(name));
+        let node = self.node;
+        let (kind, id) = split_name(name);
         let conflict = |problem: &str, remedy: String| {
             let problem = format!("of {} {problem}", describe_users(users));
             Some(Conflict::named(name, &problem, remedy))
@@ -175,7 +177,8 @@ impl Sides<'_> {
             let remedy = format!("add `backup` to the content types of {id} in the cluster");
             return Some(Conflict::named(&name, problem, remedy));
         };
-        let (own, theirs) = (own.get(RETENTION)?, theirs.get(RETENTION)?);
+        let own = own.get(RETENTION)?;
+        let theirs = theirs.get(RETENTION)?;
         (own != theirs && theirs != KEEP_ALL).then(|| {
             let problem = format!(
                 "is {own} on {} and {theirs} in the cluster, so the next backup would delete older ones",
@@ -187,7 +190,8 @@ impl Sides<'_> {
     }
 
     fn pruning_job(&self, id: &str, job: &Settings) -> Option<Conflict> {
-        let (storage, theirs) = (job.get("storage")?, job.get(RETENTION)?);
+        let storage = job.get("storage")?;
+        let theirs = job.get(RETENTION)?;
         let own = self.own.definitions.get(&entry_name("retention", storage))?.get(RETENTION)?;
         (is_available(job, self.node) && self.uses_storage(storage) && own != theirs).then(|| {
             let problem = format!(

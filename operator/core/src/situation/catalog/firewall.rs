@@ -32,7 +32,8 @@ pub(super) struct Firewall {
 
 impl Firewall {
     pub fn parse(text: &str) -> Self {
-        let (mut file, mut section) = (Self::default(), String::new());
+        let mut file = Self::default();
+        let mut section = String::new();
         for line in text.lines() {
             let words: Vec<_> = line.split('#').next().unwrap_or("").split_whitespace().collect();
             let line = words.join(" ");

@@ -116,7 +116,9 @@ fn differing_storage<'a>(
     joiner: Node<'a>,
     cluster: Node<'a>,
 ) -> Conflict {
-    let (host, node, name) = (joiner.host, &joiner.view.hostname, entry_name("storage", id));
+    let host = joiner.host;
+    let node = &joiner.view.hostname;
+    let name = entry_name("storage", id);
     let rename =
         format!("give {id} another ID on {host}, in storage.cfg and in the guests' configurations");
     let settings = |side: Node<'a>| side.catalog?.definitions.get(&name);

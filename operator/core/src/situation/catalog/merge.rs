@@ -34,7 +34,8 @@ pub fn compare_clusters(old: &[Node<'_>], new: &[Node<'_>]) -> Vec<HostCompariso
     let cluster = new.first().and_then(|member| member.catalog);
     let mut free = free_ids(old.iter().chain(new));
     let compare = |node: &Node<'_>| {
-        let (name, both) = (&node.view.hostname, node.catalog.zip(cluster));
+        let name = &node.view.hostname;
+        let both = node.catalog.zip(cluster);
         let shared = both.map(|(own, cluster)| common_storages(own, cluster)).unwrap_or_default();
         let mut conflicts = duplicate_ids(*node, new, &shared, &mut free);
         conflicts.extend(cluster.into_iter().flat_map(|cluster| leftovers(*node, cluster)));

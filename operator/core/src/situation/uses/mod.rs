@@ -33,7 +33,9 @@ pub fn in_file(intent: &Intent, path: &str, text: &str) -> BTreeSet<Use> {
     if harmless::is_ignored(path, text) {
         return BTreeSet::new();
     }
-    let (mut section, mut lines, mut is_in_key) = ("", Vec::new(), false);
+    let mut section = "";
+    let mut lines = Vec::new();
+    let mut is_in_key = false;
     for (number, line) in (1_u32..).zip(text.lines()) {
         // Base64 can have a short name by chance.
         is_in_key = (is_in_key || line.contains("-----BEGIN ")) && !line.contains("-----END ");

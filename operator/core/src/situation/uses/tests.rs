@@ -2,7 +2,9 @@ use super::*;
 use crate::situation::host_setup::Rename;
 
 fn moving(from: &str, to: &str) -> Intent {
-    let (node, from, to) = ("n3".parse().unwrap(), from.parse().unwrap(), to.parse().unwrap());
+    let node = "n3".parse().unwrap();
+    let from = from.parse().unwrap();
+    let to = to.parse().unwrap();
     Intent { moves: vec![AddressMove { node, from, to }], ..Intent::default() }
 }
 
@@ -74,7 +76,8 @@ fn commands_of_interfaces_and_servers_in_the_former_network_are_uses_and_the_edi
 {
     let in_subnet = moving("10.50.0.3/24", "10.50.0.33/24");
     let stanza = "iface vmbr0\n\taddress 10.50.0.3/24\n\tgateway 10.50.0.254\n";
-    let (interfaces, storages) = ("/etc/network/interfaces", "/etc/pve/storage.cfg");
+    let interfaces = "/etc/network/interfaces";
+    let storages = "/etc/pve/storage.cfg";
     for (path, text, in_other_subnet, in_same_subnet) in [
         (interfaces, stanza, false, false),
         (interfaces, "\tpost-up ip route add 10.9.0.0/16 via 10.50.0.7", true, false),
@@ -199,7 +202,8 @@ fn hidden_files_and_the_lines_around_a_key_are_searched() {
 
 #[test]
 fn the_address_of_the_server_is_a_use_unless_the_agent_follows_it() {
-    let (path, fixed) = ("/etc/pvecm-agent/bootstrap.yaml", "server: https://10.50.0.3:6443\n");
+    let path = "/etc/pvecm-agent/bootstrap.yaml";
+    let fixed = "server: https://10.50.0.3:6443\n";
     assert!(is_used(&to_other_subnet(), path, fixed));
     assert!(!is_used(&to_other_subnet(), path, &format!("{fixed}tlsServerName: pvecm-server\n")));
 }

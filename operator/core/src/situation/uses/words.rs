@@ -60,10 +60,12 @@ pub(super) fn ranges(line: &str) -> impl Iterator<Item = Range<'_>> {
 /// Many nodes are called `pve`. So a part of a path counts only after `//` or `nodes/`, and in a file
 /// that `has_realms`, `@pve` is the realm of a user.
 pub(super) fn has_name(line: &str, name: &str, has_realms: bool) -> bool {
-    let (line, name) = (line.to_ascii_lowercase(), name.to_ascii_lowercase());
+    let line = line.to_ascii_lowercase();
+    let name = name.to_ascii_lowercase();
     let is_of_word = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
     line.match_indices(&name).any(|(at, _)| {
-        let (before, after) = (&line[..at], &line[at + name.len()..]);
+        let before = &line[..at];
+        let after = &line[at + name.len()..];
         let is_whole = !before.ends_with(is_of_word)
             && !before.ends_with('.')
             && !after.starts_with(is_of_word);

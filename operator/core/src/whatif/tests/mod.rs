@@ -122,7 +122,8 @@ fn last_man_standing_lowers_expected_votes_if_a_majority_remains() {
 #[test]
 fn a_tie_breaker_gives_quorum_to_one_half() {
     let half = |quorum: &str, asked: &Asked| quorate(&ONES[..4], quorum, asked);
-    let (lowest, halves) = ("auto_tie_breaker: 1;", apart("n1,n2/n3,n4"));
+    let lowest = "auto_tie_breaker: 1;";
+    let halves = apart("n1,n2/n3,n4");
     assert_eq!(half(lowest, &halves), "n1,n2");
     assert_eq!(half(lowest, &lose("n1,n2")), "", "they may be up on the other side");
     assert_eq!(half(&format!("{lowest} auto_tie_breaker_node: highest;"), &halves), "n3,n4");

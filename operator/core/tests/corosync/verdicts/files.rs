@@ -296,7 +296,8 @@ pub fn mutate(rng: &mut Rng, lines: &mut Lines) {
     if lines.is_empty() {
         lines.push(b"totem {".to_vec());
     }
-    let (at, other) = (rng.below(lines.len()), rng.below(lines.len()));
+    let at = rng.below(lines.len());
+    let other = rng.below(lines.len());
     match rng.below(16) {
         0 => drop(lines.remove(at)),
         1 => lines.insert(other, lines[at].clone()),

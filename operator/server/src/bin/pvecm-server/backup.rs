@@ -52,7 +52,9 @@ fn take() -> Result<Archive> {
 
 async fn read_all(client: Client) -> Result<Vec<Entry>> {
     let mut client = client.kv_client().max_decoding_message_size(usize::MAX);
-    let (mut entries, mut from, mut revision) = (Vec::new(), vec![0], None);
+    let mut entries = Vec::new();
+    let mut from = vec![0];
+    let mut revision = None;
     loop {
         let options = GetOptions::new().with_from_key().with_limit(PAGE);
         let page = client.get(from, Some(options.with_revision(revision.unwrap_or(0)))).await?;

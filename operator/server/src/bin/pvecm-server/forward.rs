@@ -59,7 +59,8 @@ mod tests {
     #[tokio::test]
     async fn bytes_pass_in_both_directions_until_the_server_closes() {
         let listen = || TcpListener::bind((Ipv4Addr::LOCALHOST, 0));
-        let (outside, inside) = (listen().await.unwrap(), listen().await.unwrap());
+        let outside = listen().await.unwrap();
+        let inside = listen().await.unwrap();
         let mut client = TcpStream::connect(outside.local_addr().unwrap()).await.unwrap();
         tokio::spawn(serve(outside, inside.local_addr().unwrap()));
         let exchange = async {

@@ -48,7 +48,8 @@ impl Login {
 
     /// The account and all permissions.
     pub fn access(&self) -> Value {
-        let (name, role) = (self.account(), self.role());
+        let name = self.account();
+        let role = self.role();
         let metadata = self.metadata(&name);
         let mut account =
             json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata});

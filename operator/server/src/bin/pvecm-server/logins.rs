@@ -86,7 +86,8 @@ pub fn create(args: &Args) -> Result<()> {
 /// Returns the token of the link.
 fn store(args: &Args) -> Result<String> {
     without_ended()?;
-    let (now, hours) = (Timestamp::now(), args.days * 24);
+    let now = Timestamp::now();
+    let hours = args.days * 24;
     let login = Login {
         id: random_word(6)?,
         name: args.name.clone(),
@@ -213,7 +214,8 @@ mod tests {
     #[test]
     fn a_login_ends_with_its_link_unless_that_was_used() {
         let [link_ends, ends] = [60, 86_400].map(|secs| Timestamp::from_second(secs).unwrap());
-        let (id, name) = ("abcdef".to_owned(), "anna".to_owned());
+        let id = "abcdef".to_owned();
+        let name = "anna".to_owned();
         let login = Login { id, name, read_only: true, link_ends, ends };
         let read = |list: &Value| parse(list).iter().map(Stored::ends).collect::<Vec<_>>();
         let mut list = login.access();
@@ -225,7 +227,9 @@ mod tests {
     #[test]
     fn a_bootstrap_token_is_foreign_unless_it_is_the_unused_link_of_a_login() {
         let stored = |id: &str, has_unused_link| {
-            let (id, name, ends) = (id.to_owned(), "anna".to_owned(), Timestamp::MAX);
+            let id = id.to_owned();
+            let name = "anna".to_owned();
+            let ends = Timestamp::MAX;
             let login = Login { id, name, read_only: false, link_ends: ends, ends };
             Stored { login, has_unused_link }
         };

@@ -24,10 +24,12 @@ pub fn prepare(config: &Config) -> Result<()> {
     if !config.page.enabled {
         return Ok(());
     }
-    let (directory, pki) = (Path::new(DIRECTORY), installation::pki());
+    let directory = Path::new(DIRECTORY);
+    let pki = installation::pki();
     installation::create_directory(DIRECTORY, 0o700)?;
     pki.issue_for_page(&config.page_host(), Timestamp::now())?;
-    let (certificate, key) = (pki.path("page.crt"), pki.path("page.key"));
+    let certificate = pki.path("page.crt");
+    let key = pki.path("page.key");
     let [certificate, key] = config.page.own_files().unwrap_or([&certificate, &key]);
     for (name, target) in [("tls.crt", certificate), ("tls.key", key)] {
         symlink(target, directory.join(name))

@@ -124,7 +124,8 @@ mod tests {
     #[test]
     fn a_repeated_restore_keeps_the_original_data() {
         let root = tempfile::tempdir().unwrap();
-        let (data, aside) = (root.path().join("etcd"), root.path().join("aside"));
+        let data = root.path().join("etcd");
+        let aside = root.path().join("aside");
         set_aside(&data, &aside).unwrap();
         for content in ["original", "partial"] {
             fs::create_dir(&data).unwrap();

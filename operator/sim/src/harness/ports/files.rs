@@ -30,7 +30,9 @@ impl Pmxcfs for Port {
         self.inspect(|world| Ok(world.hosts[self.at].db.conf.clone()))
     }
     fn replace_conf<'a>(&'a self, text: Option<&'a [u8]>) -> BoxFuture<'a, io::Result<()>> {
-        let (shared, at, text) = (self.shared.clone(), self.at, text.map(<[u8]>::to_vec));
+        let shared = self.shared.clone();
+        let at = self.at;
+        let text = text.map(<[u8]>::to_vec);
         self.detached(async move {
             let boot = shared.with(|world| {
                 world.hosts[at].renames = true;
@@ -138,7 +140,8 @@ impl NodeFiles for Port {
             permit(&format!("nodes/{former}/qemu-server/{id}.conf"))?;
         }
         self.effect(|world| {
-            let (host, name) = (&world.hosts[self.at], world.hosts[self.at].hostname.clone());
+            let host = &world.hosts[self.at];
+            let name = world.hosts[self.at].hostname.clone();
             if host.name != former.as_str() {
                 world.broken(format!("{name} takes the guests of {former}"));
             }
@@ -257,7 +260,8 @@ type Take = fn(&mut World, usize) -> io::Result<Option<u64>>;
 impl Port {
     async fn take_lock(&self, at_most_ms: u64, take: Take) -> io::Result<Box<dyn ConfLock>> {
         self.may_die();
-        let (at, pid) = (self.at, self.pid);
+        let at = self.at;
+        let pid = self.pid;
         let end = self.inspect(World::now) + at_most_ms;
         let late = || io::Error::new(io::ErrorKind::TimedOut, "another program holds the lock");
         loop {

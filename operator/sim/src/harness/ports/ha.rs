@@ -42,7 +42,8 @@ async fn stop_daemons(shared: Shared, at: usize) -> Result<(), HostError> {
 
 impl Port {
     fn crm_command(&self, command: HaCommand) -> BoxFuture<'_, Result<(), HostError>> {
-        let (shared, at) = (self.shared.clone(), self.at);
+        let shared = self.shared.clone();
+        let at = self.at;
         self.detached(async move {
             wait_ms(shared.with(|world| world.feature_rng.between(300, 1_500))).await;
             let queued = shared.with(|world| world.queue_ha_command(at, command));

@@ -82,7 +82,8 @@ impl Port {
 
     /// Gives the simulation a chance to kill the simulated process.
     fn may_die(&self) {
-        let (at, pid) = (self.at, self.pid);
+        let at = self.at;
+        let pid = self.pid;
         let dead = self.shared.with(|world| {
             let chance = world.rates.agent_crash;
             if world.is_running(at, pid) && chance > 0 && world.rng.chance(chance) {
@@ -284,7 +285,8 @@ impl SshTrust for Port {
         })
     }
     fn share(&self, _: Arrival) -> BoxFuture<'_, Result<(), HostError>> {
-        let (shared, at) = (self.shared.clone(), self.at);
+        let shared = self.shared.clone();
+        let at = self.at;
         self.detached(async move {
             wait_ms(1_500).await;
             shared.with(|world| {
@@ -436,7 +438,8 @@ impl Sources for Port {
 impl Workers for Port {
     fn spawn(&self, job: BoxFuture<'static, ()>) {
         let task = tokio::spawn(job);
-        let (at, pid) = (self.at, self.pid);
+        let at = self.at;
+        let pid = self.pid;
         self.shared.with(|world| match &mut world.hosts[at].agent {
             Some(agent) if agent.pid == pid => agent.owns(task.abort_handle()),
             Some(_) | None => task.abort(),

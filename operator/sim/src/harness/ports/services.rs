@@ -12,7 +12,8 @@ use crate::model::{Mode, World};
 
 impl Services for Port {
     fn start(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
-        let (shared, at) = (self.shared.clone(), self.at);
+        let shared = self.shared.clone();
+        let at = self.at;
         if unit == Unit::Gate {
             return self.detached(boot_check::ask_again(shared, self.clone(), at).map_err(failure));
         }
@@ -38,7 +39,8 @@ impl Services for Port {
         })
     }
     fn stop(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
-        let (shared, at) = (self.shared.clone(), self.at);
+        let shared = self.shared.clone();
+        let at = self.at;
         self.detached(async move {
             let pause = shared.with(|world| world.rng.between(300, 1_100));
             wait_ms(pause).await;
@@ -47,7 +49,8 @@ impl Services for Port {
         })
     }
     fn force_restart(&self, unit: Unit) -> BoxFuture<'_, Result<(), HostError>> {
-        let (shared, at) = (self.shared.clone(), self.at);
+        let shared = self.shared.clone();
+        let at = self.at;
         self.detached(async move {
             let (boot, pause) = shared.with(|world| {
                 world.watch_forced_restart(at, unit);

@@ -291,8 +291,8 @@ impl Server {
     /// Deletes an object, or marks it as deleted if it has finalizers.
     pub fn delete(&mut self, kind: Kind, name: &str) -> Result<Document, Refusal> {
         let object = self.get_mut(kind, name)?;
-        let (value, was_deleted) =
-            (object.value.clone(), std::mem::replace(&mut object.deleted, true));
+        let value = object.value.clone();
+        let was_deleted = std::mem::replace(&mut object.deleted, true);
         self.count(kind);
         if has_finalizers(&value) {
             return if was_deleted { Ok(value) } else { self.replace(kind, name, Vec::new()) };

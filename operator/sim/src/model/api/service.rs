@@ -37,7 +37,8 @@ pub fn service(
 + Send
 + 'static {
     service_fn(move |request: Request<Body>| {
-        let (shared, caller) = (shared.clone(), caller.clone());
+        let shared = shared.clone();
+        let caller = caller.clone();
         async move {
             let (head, body) = request.into_parts();
             let bytes = body.collect_bytes().await.unwrap_or_default();

@@ -53,7 +53,8 @@ impl World {
         /// The number of HA rounds that pass while the run checks that nothing is written.
         const QUIET_ROUNDS: u32 = 8;
         let host = &self.hosts[at];
-        let (store, name) = (&host.db.ha, &host.name);
+        let store = &host.db.ha;
+        let name = &host.name;
         let (Some(lrm), Some(_)) = (host.ha.lrm, &host.ha.crm) else {
             return Err(format!("the LRM or the CRM is not running on {name}"));
         };

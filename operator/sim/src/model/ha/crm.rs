@@ -132,7 +132,8 @@ impl World {
     }
 
     fn update_nodes(&mut self, at: usize, crm: &mut Crm, status: &mut ManagerStatus) {
-        let (now, online) = (self.now(), self.replicas(at));
+        let now = self.now();
+        let online = self.replicas(at);
         let listed = self.listed_names(at);
         for node in &online {
             crm.last_online.insert(*node, now);

@@ -127,7 +127,8 @@ impl ManagerStatus {
         let disarm = self.disarm.map(DisarmState::name);
         let disarm =
             disarm.map(|state| format!(r#""disarm":{{"mode":"freeze","state":"{state}"}},"#));
-        let (disarm, secs) = (disarm.unwrap_or_default(), self.written / 1_000);
+        let disarm = disarm.unwrap_or_default();
+        let secs = self.written / 1_000;
         Some(format!(
             r#"{{{disarm}"master_node":"n{master}","node_status":{{{nodes}}},"service_status":{{{services}}},"timestamp":{secs}}}"#
         ))
@@ -136,7 +137,9 @@ impl ManagerStatus {
 
 impl LrmStatus {
     fn render(&self) -> String {
-        let (mode, state, secs) = (self.mode.name(), self.state.name(), self.written / 1_000);
+        let mode = self.mode.name();
+        let state = self.state.name();
+        let secs = self.written / 1_000;
         format!(r#"{{"mode":"{mode}","results":{{}},"state":"{state}","timestamp":{secs}}}"#)
     }
 }

@@ -23,7 +23,8 @@ fn plain() -> Options {
 #[test]
 fn a_seed_repeats_exactly() {
     for seed in 0..4 {
-        let (one, other) = (run(seed, Options::default()), run(seed, Options::default()));
+        let one = run(seed, Options::default());
+        let other = run(seed, Options::default());
         assert!(one.steps > 50, "a seed in which nothing happens proves nothing");
         assert_eq!((one.hash, one.steps, one.end), (other.hash, other.steps, other.end));
     }

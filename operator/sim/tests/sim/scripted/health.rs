@@ -12,7 +12,8 @@ fn a_node_that_is_off_is_listed_although_its_declaration_keeps_changing() {
             world.disturb("powered off", 2);
             world.power_off(2);
         });
-        let (away, undeclared) = (Some(false), None);
+        let away = Some(false);
+        let undeclared = None;
         for declaration in [away, undeclared].repeat(25) {
             script.shared.with(|world| {
                 world.declare(2, declaration);

@@ -112,7 +112,8 @@ fn a_new_guest_with_an_old_id_keeps_its_files_and_the_old_one_gets_a_free_id() {
 
 #[test]
 fn a_container_without_a_uuid_is_told_from_its_successor() {
-    let (mut node, path) = (Node::new(), "nodes/n1/lxc/100.conf");
+    let mut node = Node::new();
+    let path = "nodes/n1/lxc/100.conf";
     let then = node.save(path, "net0: name=eth0,hwaddr=BC:24:11:00:00:01\n");
     node.delete(path);
     node.poll();
@@ -124,7 +125,8 @@ fn a_container_without_a_uuid_is_told_from_its_successor() {
 
 #[test]
 fn a_version_with_a_lock_is_neither_a_default_nor_a_result() {
-    let (right, wrong) = (vm("web", 1), vm("web", 2));
+    let right = vm("web", 1);
+    let wrong = vm("web", 2);
     let mut node = Node::new();
     node.save(GUEST, &right);
     node.save(GUEST, &wrong);

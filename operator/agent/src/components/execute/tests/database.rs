@@ -42,7 +42,8 @@ fn a_removed_node_keeps_a_database_with_guests_whether_or_not_pmxcfs_runs() {
 
 #[test]
 fn the_check_during_the_stop_holds_only_while_the_database_is_unchanged() {
-    let (unchanged, changed) = (member(), member());
+    let unchanged = member();
+    let changed = member();
     for fake in [&unchanged, &changed] {
         let now = fake.world().millis;
         fake.world().looks_writable_until_ms = now + 1_000;
@@ -65,7 +66,8 @@ fn a_database_that_cannot_be_checked_is_kept() {
         |world| world.inject(Fault::GuestsUnreadable),
     ];
     for fault in faults {
-        let (leaver, joiner) = (member(), joiner());
+        let leaver = member();
+        let joiner = joiner();
         for fake in [&leaver, &joiner] {
             fault(&mut fake.world());
         }
@@ -151,7 +153,8 @@ fn an_interrupted_join_resumes_with_a_copy_of_the_clusters_guests() {
 /// systemd may still be starting pmxcfs for the agent that was killed, so /etc/pve is not mounted yet.
 #[test]
 fn a_join_that_resumes_does_not_replace_the_database_again() {
-    let (fake, path) = (joiner(), "of the cluster".to_owned());
+    let fake = joiner();
+    let path = "of the cluster".to_owned();
     fake.world().inject(Fault::CorosyncExits);
     run_join(&fake).unwrap_err();
     fake.world().clear(Fault::CorosyncExits);
@@ -162,7 +165,8 @@ fn a_join_that_resumes_does_not_replace_the_database_again() {
 
 #[test]
 fn an_unreadable_guest_list_is_reported_and_stops_joins_and_removals() {
-    let (leaver, joiner) = (member(), joiner());
+    let leaver = member();
+    let joiner = joiner();
     for fake in [&leaver, &joiner] {
         fake.world().inject(Fault::GuestsUnreadable);
         assert!(status(&observe(&fake.host()), &Identity::default(), None).guests_unknown);

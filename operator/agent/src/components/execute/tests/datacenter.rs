@@ -110,7 +110,8 @@ fn write_and_rollback_are_idempotent() {
 
 #[test]
 fn reports_a_held_lock_and_a_failed_write() {
-    let (held, refused) = (member(), member());
+    let held = member();
+    let refused = member();
     held.world().inject(Fault::LockHeld);
     refused.world().inject(Fault::DatacenterUnwritable);
     for (fake, expected) in [(held, "cannot lock datacenter.cfg"), (refused, "no quorum")] {

@@ -115,7 +115,8 @@ fn a_join_is_not_done_before_the_database_has_arrived() {
 fn join_stops_waiting_for_quorum_when_the_rollback_begins() {
     let fake = FakeHost::fresh();
     fake.world().votes = Some(Votes { expected: 4, total: 1, needed: 3 });
-    let (lock, pending) = (DaemonLock::default(), pending(&fake, stage(Course::Start), None));
+    let lock = DaemonLock::default();
+    let pending = pending(&fake, stage(Course::Start), None);
     let turn = lock.next();
     let _rollback = lock.next();
     with_task(&fake, &pending, |task| {

@@ -188,7 +188,8 @@ fn running_node_is_not_removed() {
 /// the lock.
 #[test]
 fn writer_checks_again_that_the_node_has_stopped() {
-    let (fake, parent) = (member(), listing(1, &[1, 2]).text);
+    let fake = member();
+    let parent = listing(1, &[1, 2]).text;
     let written = || block_on(write(&fake.host(), &bury(), Some(&parent), None));
     assert_eq!(
         written().unwrap_err().to_string(),
@@ -275,7 +276,8 @@ fn only_guests_and_ha_resources_keep_members_from_recording_a_manual_removal() {
 #[test]
 fn removal_is_not_rolled_back_at_the_cost_of_quorum() {
     let roll_back = |others: &[u32], risk: Risk| {
-        let (config, back) = (listing(2, &[1, 2, 3]), Some(listing(3, &[1, 2, 3, 4])));
+        let config = listing(2, &[1, 2, 3]);
+        let back = Some(listing(3, &[1, 2, 3, 4]));
         let fake = FakeHost::member(&config.text);
         fake.world().others = others.iter().copied().map(node).collect();
         let stage = Stage { config, back, risk, ..stage(Course::Write) };
@@ -292,7 +294,8 @@ fn votes_are_not_rolled_back_if_the_order_of_the_reloads_could_cost_quorum() {
     for (others, left) in [(&[2][..], WhichConfig::New), (&[2, 3], WhichConfig::Back)] {
         let text =
             listing(2, &[1, 2, 3]).text.replace("nodeid: 2", "nodeid: 2\n    quorum_votes: 3");
-        let (config, back) = (ConfText::new(ConfigVersion(2), text), Some(listing(3, &[1, 2, 3])));
+        let config = ConfText::new(ConfigVersion(2), text);
+        let back = Some(listing(3, &[1, 2, 3]));
         let fake = FakeHost::member(&config.text);
         fake.world().others = others.iter().copied().map(node).collect();
         let stage = Stage { config, back, ..stage(Course::Write) };
@@ -304,7 +307,8 @@ fn votes_are_not_rolled_back_if_the_order_of_the_reloads_could_cost_quorum() {
 #[test]
 fn new_link_is_kept_when_it_is_the_last_one_to_a_member() {
     for (old_is_up, left) in [(true, WhichConfig::Back), (false, WhichConfig::New)] {
-        let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2])));
+        let config = listing(2, &[1, 2]);
+        let back = Some(listing(3, &[1, 2]));
         let fake = FakeHost::member(&config.text);
         fake.world().others = [node(2)].into();
         let links = [(0, old_is_up), (1, true)];
@@ -320,7 +324,8 @@ fn new_link_is_kept_when_it_is_the_last_one_to_a_member() {
 #[test]
 fn qdevice_votes_count_in_the_rollback_decision() {
     for (casts, left) in [(true, WhichConfig::New), (false, WhichConfig::Back)] {
-        let (config, back) = (listing(2, &[1, 2]), Some(listing(3, &[1, 2, 3])));
+        let config = listing(2, &[1, 2]);
+        let back = Some(listing(3, &[1, 2, 3]));
         let fake = FakeHost::member(&config.text);
         fake.world().others.clear();
         (fake.world().device.registered, fake.world().device.runs) = (true, casts);

@@ -16,11 +16,14 @@ fn file(version: u64, totem: &str, link: &str) -> ConfText {
 /// Runs a stage, and returns the version that corosync ran at each pause.
 fn pauses(totem: &str, [old, new]: [&str; 2], expected: StageResult) -> Vec<u64> {
     let ConfText { version, digest, text } = file(1, totem, old);
-    let (fake, store) = (FakeHost::member(&text), Arc::<MemoryStore>::default());
-    let (config, back) = (file(2, totem, new), Some(file(3, totem, old)));
+    let fake = FakeHost::member(&text);
+    let store = Arc::<MemoryStore>::default();
+    let config = file(2, totem, new);
+    let back = Some(file(3, totem, old));
     let mut stage = Stage { config, back, ..stage(Course::Write) };
     if expected == StageResult::RolledBack {
-        let (key, value) = ("totem.token".to_owned(), Some("never".to_owned()));
+        let key = "totem.token".to_owned();
+        let value = Some("never".to_owned());
         stage.probes.push(pvecm_core::change::Probe::RunningValue { key, value });
     }
     let pending = pending(&fake, stage, Some(Parent { version, digest }));

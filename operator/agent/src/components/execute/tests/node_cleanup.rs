@@ -102,7 +102,8 @@ fn cleanup_is_refused_when_the_configuration_has_changed() {
 
 fn tombstone(name: &str) -> Tombstone {
     let name = name.parse().unwrap();
-    let (machine_id, keeps_key) = (None, None);
+    let machine_id = None;
+    let keeps_key = None;
     Tombstone { name, node_id: node(2), machine_id, keeps_key, lives_alone: false }
 }
 

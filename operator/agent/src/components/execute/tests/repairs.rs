@@ -72,7 +72,8 @@ fn refuses_other_values_and_does_not_overwrite_a_later_edit() {
 
 #[test]
 fn replaces_nothing_without_a_backup() {
-    let ([local, _], fake) = (restores(), broken());
+    let [local, _] = restores();
+    let fake = broken();
     fake.world().inject(Fault::BackupsFull);
     assert!(matches!(run(&fake, conf(3), local), Err(ActionError::NotStarted(_))));
     assert_eq!(on_disk(&fake), BROKEN);
@@ -92,7 +93,8 @@ const CLUSTER: &str = "nodelist {\n node {\n name: n1\n nodeid: 1\n ring0_addr: 
 /// corosync did not start with the broken file on the disk.
 fn locked_out() -> FakeHost {
     let fake = FakeHost::member(CLUSTER);
-    let (interface, cidr) = ("net0".to_owned(), "10.0.0.1/24".to_owned());
+    let interface = "net0".to_owned();
+    let cidr = "10.0.0.1/24".to_owned();
     fake.world().nics = vec![InterfaceAddress { interface, cidr }];
     fake.world().disk.insert(DiskFile::Conf, BROKEN.into());
     fake.world().disk.insert(DiskFile::Authkey, b"wrong".to_vec());

@@ -33,7 +33,8 @@ fn link(number: u32) -> LinkNumber {
 fn reaching(old: &[u32], new: &[u32]) -> FakeHost {
     let fake = FakeHost::member(&file(1, 1).text);
     let mut world = fake.world();
-    let (interface, cidr) = ("net1".to_owned(), "10.1.0.1/24".to_owned());
+    let interface = "net1".to_owned();
+    let cidr = "10.1.0.1/24".to_owned();
     world.nics = vec![InterfaceAddress { interface, cidr }];
     for peer in [2, 3] {
         world.links.insert((id(peer), link(0)), old.contains(&peer));
@@ -110,7 +111,8 @@ fn only_a_daemon_that_stays_stuck_for_ten_seconds_is_restarted() {
 
 #[test]
 fn nothing_is_restarted_for_a_link_that_does_not_connect_or_a_lock_that_is_held() {
-    let (unconnected, locked) = (reaching(&[2, 3], &[]), reaching(&[2, 3], &[2, 3]));
+    let unconnected = reaching(&[2, 3], &[]);
+    let locked = reaching(&[2, 3], &[2, 3]);
     locked.world().inject(Fault::LockHeld);
     for fake in [unconnected, locked] {
         run(&fake, Action::AddRescueLink {}).unwrap_err();
@@ -154,7 +156,8 @@ fn a_link_that_gives_quorum_stays_although_a_host_is_missing() {
 #[test]
 fn an_edited_or_newer_file_is_not_replaced() {
     for edited in [file(1, 1).text.replace("10.0.0.3", "10.0.0.9"), file(4, 1).text] {
-        let (local, cluster) = (reaching(&[], &[2, 3]), reaching(&[], &[2, 3]));
+        let local = reaching(&[], &[2, 3]);
+        let cluster = reaching(&[], &[2, 3]);
         local.world().disk.insert(DiskFile::Conf, edited.clone().into());
         cluster.world().pmxcfs_conf = Some(edited.into());
         for fake in [local, cluster] {

@@ -196,7 +196,9 @@ fn listed_host_separates_only_if_it_is_the_last_node() {
 }
 
 fn gone() -> Tombstone {
-    let (name, machine_id, keeps_key) = ("n2".parse().unwrap(), None, None);
+    let name = "n2".parse().unwrap();
+    let machine_id = None;
+    let keeps_key = None;
     Tombstone { name, node_id: node(2), machine_id, keeps_key, lives_alone: true }
 }
 

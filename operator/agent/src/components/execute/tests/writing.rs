@@ -9,7 +9,8 @@ use crate::stage::conf_file::write;
 /// The link has failed after the vote, while the writing agent waited for the lock.
 #[test]
 fn writer_checks_again_that_the_remaining_link_is_connected() {
-    let (n2, link) = (NodeId::try_from(2).unwrap(), LinkNumber::try_from(1).unwrap());
+    let n2 = NodeId::try_from(2).unwrap();
+    let link = LinkNumber::try_from(1).unwrap();
     let mut stage = stage(Course::Write);
     stage.group.insert(n2, "n2".parse().unwrap());
     stage.probes.push(Probe::LinkConnected { link });

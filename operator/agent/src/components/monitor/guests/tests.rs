@@ -26,8 +26,8 @@ fn id(number: u32) -> NodeId {
 /// The agents of n1 and n2.
 fn agents() -> [Agent; 2] {
     [1, 2].map(|number| {
-        let (fake, name) =
-            (FakeHost::member("totem {\nconfig_version: 1\n}\n"), format!("n{number}"));
+        let fake = FakeHost::member("totem {\nconfig_version: 1\n}\n");
+        let name = format!("n{number}");
         let host = crate::ports::Host { workers: Arc::new(Inline), ..fake.host() };
         let mut env = Env::new(host, name.parse().unwrap(), Identity::default());
         env.state = observe(&env.host);
@@ -43,7 +43,8 @@ fn talk(agents: &mut [Agent; 2]) -> usize {
     for at in [0, 1].repeat(4) {
         let Agent { fake, env, monitor, inspections } = &mut agents[at];
         monitor.update(env, inspections);
-        let (from, sent) = (env.node_id().unwrap(), std::mem::take(&mut fake.world().sent));
+        let from = env.node_id().unwrap();
+        let sent = std::mem::take(&mut fake.world().sent);
         count += sent.len();
         for bytes in sent {
             for agent in agents.iter_mut() {

@@ -276,7 +276,10 @@ fn new_node(text: &str) -> Result<NewNode, InvalidValue> {
         let wrong = || InvalidValue::Number { key: key.to_owned(), value: value.to_owned() };
         value.parse::<u32>().map_err(|_| wrong())
     };
-    let (mut name, mut id, mut votes, mut addresses) = (None, None, 1, Vec::new());
+    let mut name = None;
+    let mut id = None;
+    let mut votes = 1;
+    let mut addresses = Vec::new();
     for part in text.split(',') {
         let (key, value) = pair(part, "`name=n4,nodeid=4,votes=1,link0=10.0.0.4`")?;
         match key {

@@ -60,7 +60,8 @@ fn make(document: &Document, step: &Step, notes: &mut Vec<String>) -> Result<Doc
             add_link(document, link.number, &addresses, &LinkOptions::default())
         }
         Step::MoveLink(link) => {
-            let (config, number) = (Config::read(document)?, link.number);
+            let config = Config::read(document)?;
+            let number = link.number;
             ensure!(config.has_link(number), "there is no link {number} to move; use --add-link");
             let mut all: BTreeMap<_, _> = config
                 .nodes

@@ -45,7 +45,8 @@ pub struct Args {
 }
 
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    let (enrolment, mut failures) = (args.enrol.read(connection)?, Failures::default());
+    let enrolment = args.enrol.read(connection)?;
+    let mut failures = Failures::default();
     let Inventory { client, namespace, hosts } = Inventory::read(connection).await?;
     let mut sessions = Vec::new();
     for host in &args.hosts {
@@ -55,7 +56,8 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let first = sessions.first_mut().context("name the node with the restored copy")?;
     let files = first.restored_files().await?;
     let lost = LostCluster::new(files, &first.facts.hostname, &args.without)?;
-    let (name, api) = (lost.name(), Api::namespaced(client.clone(), &namespace));
+    let name = lost.name();
+    let api = Api::namespaced(client.clone(), &namespace);
     let existing = live::get::<PveCluster>(&api, &name).await?;
     let editor = Editor { client, namespace, name };
     let mut verdict = match existing {
@@ -115,7 +117,8 @@ async fn create(
     let mut cluster = PveCluster::new(&editor.name, lost.spec(&hosts)?);
     cluster.metadata.namespace = Some(editor.namespace.clone());
     args.apply.write(&mut cluster.spec);
-    let (client, namespace) = (editor.client.clone(), editor.namespace.clone());
+    let client = editor.client.clone();
+    let namespace = editor.namespace.clone();
     let target = Target { client, namespace, file: &checked(without_defaults(&cluster))? };
     match Box::pin(propose_edit(&target, None, &args.apply)).await? {
         Some(verdict) => Ok(verdict),

@@ -81,7 +81,8 @@ pub(super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
         Some(entry) => entry.text != b"none",
         None => secauth,
     };
-    let (cipher, hash) = (effective("totem.crypto_cipher"), effective("totem.crypto_hash"));
+    let cipher = effective("totem.crypto_cipher");
+    let hash = effective("totem.crypto_hash");
     let line = stored.line("totem.crypto_cipher").or(stored.line("totem.secauth"));
     if cipher && !hash {
         let message = "`crypto_cipher` is set without a `crypto_hash`; corosync does not start; \

@@ -383,7 +383,8 @@ fn check_expected(votes: &Votes, facts: &Facts<'_, '_>, report: &mut Report) {
         return;
     }
     let device = if votes.has_device { votes.of_device.unwrap_or(0) } else { 0 };
-    let (total, quorum) = (votes.of_nodes + device, votes.expected / 2 + 1);
+    let total = votes.of_nodes + device;
+    let quorum = votes.expected / 2 + 1;
     let line = facts.stored.line("quorum.expected_votes");
     if quorum > total {
         let message = format!(

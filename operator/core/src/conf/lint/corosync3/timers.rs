@@ -162,7 +162,8 @@ fn check_consensus(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
 fn check_pings(facts: &Facts<'_, '_>, token: u32, report: &mut Report) {
     for link in facts.links() {
         let of_link = |name: &str| format!("interface.{link}.{name}");
-        let (interval, timeout) = (of_link("knet_ping_interval"), of_link("knet_ping_timeout"));
+        let interval = of_link("knet_ping_interval");
+        let timeout = of_link("knet_ping_timeout");
         let pongs = configured(facts, &of_link("knet_pong_count")).unwrap_or(PONG_COUNT);
         let derived = pings_millis(token, pongs);
         let every = configured(facts, &interval).unwrap_or(derived.0);

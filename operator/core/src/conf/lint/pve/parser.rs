@@ -257,7 +257,8 @@ impl<'a> Parser<'a> {
     }
 
     fn open(&mut self, name: Word<'a>) {
-        let (parent, at) = (self.current(), self.tree.sections.len());
+        let parent = self.current();
+        let at = self.tree.sections.len();
         if let Some(refusal) = self.name_taken(parent, name) {
             self.tree.refusals.push(refusal);
         } else {
@@ -289,7 +290,8 @@ impl<'a> Parser<'a> {
     }
 
     fn key(&mut self, entry: Entry<'a>) {
-        let (current, Entry { key, value }) = (self.current(), entry);
+        let current = self.current();
+        let Entry { key, value } = entry;
         let slots = &mut self.tree.sections[current].slots;
         let previous = slots.insert(key.text, Slot::Value(value));
         let line = previous.as_ref().map(|slot| match slot {

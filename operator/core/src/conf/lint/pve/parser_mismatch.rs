@@ -47,7 +47,8 @@ fn keys_by_line(document: &Document) -> BTreeMap<usize, Key<'_>> {
 
 fn value(entry: &Entry<'_>, corosync: Option<Key<'_>>) -> Option<Finding> {
     let Entry { key, value } = entry;
-    let (name, parsed) = (shown(key.text), shown(value.text));
+    let name = shown(key.text);
+    let parsed = shown(value.text);
     let Some((other_key, other)) = corosync else {
         let message = format!(
             "Proxmox VE reads `{name}` with the value `{parsed}`, but corosync sees no key on \

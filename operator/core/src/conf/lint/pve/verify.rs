@@ -15,7 +15,8 @@ type Named<'t, 'a> = (&'a [u8], View<'t, 'a>);
 
 pub(super) fn findings(tree: &Tree<'_>) -> Vec<Finding> {
     let root = tree.root();
-    let (nodelist, totem) = (root.child("nodelist"), root.child("totem"));
+    let nodelist = root.child("nodelist");
+    let totem = root.child("totem");
     let (Some(nodelist), Some(totem)) = (nodelist, totem) else {
         let missing = |code, name| {
             let message =
@@ -91,7 +92,8 @@ fn node((name, view): &Named<'_, '_>) -> Vec<Finding> {
 
 fn address(node: &str, key: &[u8], value: Word<'_>) -> Option<Finding> {
     let (kind, number) = address_key(key)?;
-    let (key, value_shown) = (shown(key), shown(value.text));
+    let key = shown(key);
+    let value_shown = shown(value.text);
     if kind == Kind::Link {
         let message = format!(
             "Proxmox VE reads `{key}` as the address of node `{node}` on link {number}, but \

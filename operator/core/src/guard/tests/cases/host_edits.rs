@@ -41,7 +41,8 @@ fn editing(edit: HostEdit) -> Proposal {
 }
 
 fn switch_to(node: &str, to: &str) -> HostEdit {
-    let (node, from) = (node.parse().unwrap(), vec![ip("10.0.0.1")]);
+    let node = node.parse().unwrap();
+    let from = vec![ip("10.0.0.1")];
     HostEdit::UseAddress { node, from, to: ip(to), gateway: None }
 }
 
@@ -63,7 +64,8 @@ fn removing() -> Proposal {
 
 fn unwanted() -> Vec<Case> {
     fn addition(address: &str, replaces: Option<&str>) -> HostEdit {
-        let (interface, address) = ("vmbr0".to_owned(), address.parse().unwrap());
+        let interface = "vmbr0".to_owned();
+        let address = address.parse().unwrap();
         let replaces = replaces.map(ip);
         HostEdit::AddAddress {
             interface,
@@ -131,7 +133,8 @@ fn renames() -> Vec<Case> {
             replace(stages, "name: b1", "name: n3");
         }),
         case("check_renames", "NameInUse", renaming(), |world, _| {
-            let (kind, name) = (ReferenceKind::CephService, "osd.3".to_owned());
+            let kind = ReferenceKind::CephService;
+            let name = "osd.3".to_owned();
             world.host(3).references.insert(Reference { kind, name, names_others: false });
         }),
         case("check_renames", "NameInUse", renaming(), |world, _| {

@@ -17,7 +17,8 @@ use crate::situation::qdevice::AlgorithmWish;
 pub(super) const TABLES: &[Table] = &[joins, removals, recoveries, qdevice];
 
 fn tombstone(node_id: u32) -> Tombstone {
-    let (name, node_id) = ("old".parse().unwrap(), id(node_id));
+    let name = "old".parse().unwrap();
+    let node_id = id(node_id);
     Tombstone { name, node_id, machine_id: None, keeps_key: None, lives_alone: false }
 }
 

@@ -125,7 +125,8 @@ fn detach() -> Vec<Case> {
             world.host(3).shared_storages.insert("san".to_owned());
         }),
         case("check_detach", "GuestWouldRunTwice", detaching(), |world, _| {
-            let (kind, name) = (ReferenceKind::HaResource, "vm:100".to_owned());
+            let kind = ReferenceKind::HaResource;
+            let name = "vm:100".to_owned();
             world.host(3).references.insert(Reference { kind, name, names_others: false });
         }),
         case("check_detach", "has a guest that another node has too", detaching(), |world, _| {

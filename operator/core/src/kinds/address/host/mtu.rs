@@ -57,7 +57,8 @@ impl Machine<'_> {
         for (link, carrier) in links {
             let Some(Interface { mtu: least, below, .. }) = inspect(carrier) else { continue };
             if bytes < least && below.iter().chain([carrier]).any(follows) {
-                let (interface, carrier) = (interface.to_owned(), carrier.clone());
+                let interface = interface.to_owned();
+                let carrier = carrier.clone();
                 return Err(MtuRefusal::LowersLink {
                     interface,
                     bytes,

@@ -237,7 +237,8 @@ pub(crate) fn check_required_restarts(case: &GuardInput<'_>) -> Result<(), Refus
         let old = values_at_start(&before.config);
         let mut moved = values_at_start(&step.config.config);
         moved.retain(|key, value| old.get(key) != Some(value));
-        let (later, alone) = (restarted(at), step.running.len() == 1);
+        let later = restarted(at);
+        let alone = step.running.len() == 1;
         if moved.is_empty() || alone || later.len() >= MOST_RESTARTS {
             continue;
         }

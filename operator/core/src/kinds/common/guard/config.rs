@@ -14,7 +14,8 @@ pub(crate) fn check_digests(case: &GuardInput<'_>) -> Result<(), Refusal> {
             if parsed.conf.digest != Digest::of(parsed.conf.text.as_bytes()) {
                 return Err(Refusal::WrongDigest { stage });
             }
-            let (named, inside) = (parsed.conf.version, parsed.config.version);
+            let named = parsed.conf.version;
+            let inside = parsed.config.version;
             if named != inside {
                 return Err(Refusal::WrongVersion { stage, named, inside });
             }

@@ -174,7 +174,8 @@ pub(crate) fn check_stage_groups(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let dead = if case.recovers() { case.stopped.clone() } else { case.dead_awaiting_removal() };
     // The guard `formation` checks the hosts that start a new cluster.
     for step in case.steps.iter().filter(|step| !step.forms()) {
-        let (stage, listed) = (step.number, step.config.ids());
+        let stage = step.number;
+        let listed = step.config.ids();
         let joining: BTreeSet<_> = step.stage.joining.keys().copied().collect();
         let wrong = if step.stage.is_local() {
             !step.stage.group.is_empty() || !joining.is_empty()
@@ -206,7 +207,8 @@ fn check_listed_nodes_run(case: &GuardInput<'_>) -> Result<(), Refusal> {
         return Ok(());
     };
     let mut listed = last.config.ids();
-    let (joining, dead) = (case.joining(), case.dead_awaiting_removal());
+    let joining = case.joining();
+    let dead = case.dead_awaiting_removal();
     let runs = |id: &NodeId| last.running.contains(id) && !last.stops.contains(id);
     listed.retain(|id| !runs(id) && !joining.contains_key(id));
     listed.retain(|id| !case.away.contains(id) && !dead.contains(id));
@@ -239,7 +241,9 @@ pub(crate) fn check_addresses_exist(case: &GuardInput<'_>) -> Result<(), Refusal
             // The new address of an away host cannot be observed, so the spec must state it.
             let is_stated = case.is_away(node) && node.addresses.values().any(|a| a == address);
             if !is_stated && !view.addresses.iter().any(|net| net.addr() == ip) {
-                let (stage, host, address) = (step.number, node.host.clone(), address.clone());
+                let stage = step.number;
+                let host = node.host.clone();
+                let address = address.clone();
                 return Err(Refusal::AddressNotOnHost { stage, host, address });
             }
         }

@@ -120,11 +120,14 @@ impl<'a> GuardInput<'a> {
             return Err(Refusal::EmptyPlan);
         }
         if plan.generation != desired.generation {
-            let (plan, spec) = (plan.generation, desired.generation);
+            let plan = plan.generation;
+            let spec = desired.generation;
             return Err(Refusal::WrongGeneration { plan, spec });
         }
         let parent = read_parent(plan, observed)?;
-        let (members, stopped, away) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+        let members = BTreeSet::new();
+        let stopped = BTreeSet::new();
+        let away = BTreeSet::new();
         let nodes = desired.nodes.iter().chain(leaving);
         let mut named: BTreeMap<_, _> = nodes.map(|node| (&node.name, node)).collect();
         for (_, action) in plan.stages.iter().flat_map(Stage::host_actions) {

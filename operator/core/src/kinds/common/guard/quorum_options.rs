@@ -61,7 +61,9 @@ fn adds_voter(step: &Step<'_>) -> bool {
 
 /// Counts no votes of the QDevice as present, because it may fail during the stage.
 fn check_quorate(step: &Step<'_>, parsed: &ParsedConfig) -> Result<(), Refusal> {
-    let (mut votes, up, quorum) = (parsed.votes(), step.staying(), &parsed.config.quorum);
+    let mut votes = parsed.votes();
+    let up = step.staying();
+    let quorum = &parsed.config.quorum;
     let listed = expected(&votes) + parsed.device_votes();
     votes.retain(|id, _| up.contains(id));
     let present = expected(&votes);

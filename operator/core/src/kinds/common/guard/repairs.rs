@@ -104,7 +104,8 @@ pub(crate) fn parts<'c>(
     case: &'c GuardInput<'_>,
     risk: Risk,
 ) -> Result<(&'c ParsedConfig, Vec<Part<'c>>), Refusal> {
-    let (parent, mut parts) = (check_common(case)?, Vec::new());
+    let parent = check_common(case)?;
+    let mut parts = Vec::new();
     for step in &case.steps {
         check_all(step, |action| matches!(action, Action::Repair(_)))?;
         if step.stage.risk < risk && step.stage.actions.values().flatten().any(|it| it.kind().1) {

@@ -53,7 +53,8 @@ fn drops_options_with_dead_nodes(
 pub(crate) fn check_quorum_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
     for step in &case.steps {
         for text in step.configs() {
-            let (votes, up) = (text.votes(), step.up(text));
+            let votes = text.votes();
+            let up = step.up(text);
             let counted = votes.iter().filter(|(id, _)| up.contains(id));
             let present = counted.map(|(_, votes)| u64::from(*votes)).sum();
             let expected = expected(&votes);
@@ -73,7 +74,8 @@ pub(crate) fn check_quorum_kept(case: &GuardInput<'_>) -> Result<(), Refusal> {
 pub(crate) fn check_quorum_after_reload(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let reload = case.steps.iter().find(|step| step.stage.has_action(&Action::Reload {}));
     let Some(step) = reload.filter(|_| !case.stopped.is_empty()) else { return Ok(()) };
-    let (mut votes, of_device) = (step.config.votes(), step.config.device_votes());
+    let mut votes = step.config.votes();
+    let of_device = step.config.device_votes();
     let quorum = &step.config.config.quorum;
     let all = (expected(&votes) + of_device).max(quorum.expected_votes.map_or(0, u64::from));
     votes.retain(|id, _| case.members.contains(id));

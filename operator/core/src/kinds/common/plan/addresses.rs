@@ -70,7 +70,9 @@ pub fn wanted_by_all<'a>(
     link: LinkNumber,
     owners: &mut Owners,
 ) -> Result<BTreeMap<NodeId, String>, Obstacle> {
-    let (mut found, mut faults, mut lacking) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let mut found = BTreeMap::new();
+    let mut faults = Vec::new();
+    let mut lacking = Vec::new();
     for (id, member) in members {
         let address = wanted(desired, member, link);
         match address.and_then(|address| owners.take(member, &address).map(|()| address)) {
@@ -86,7 +88,8 @@ pub fn wanted_by_all<'a>(
         }
     }
     let missing = network(desired, link).filter(|_| !lacking.is_empty()).map(|network| {
-        let (cure, verb) = (Field::of_cluster("networks").choose(), if lacking.len() == 1 { "has" } else { "have" });
+        let cure = Field::of_cluster("networks").choose();
+        let verb = if lacking.len() == 1 { "has" } else { "have" };
         let message = format!(
             "{} {verb} no address in {network}, the network of link {link}; configure one, or {STEP}",
             listed(&lacking)

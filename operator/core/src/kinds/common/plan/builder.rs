@@ -151,7 +151,8 @@ impl<'a> PlanBuilder<'a> {
         links: &BTreeSet<LinkNumber>,
         change: impl FnOnce(&Document) -> Result<Document, EditError>,
     ) -> Result<(), Obstacle> {
-        let (version, rollback_version) = (self.next, self.next.next());
+        let version = self.next;
+        let rollback_version = self.next.next();
         let edited =
             change(&self.document).and_then(|document| edit::set_version(&document, version));
         let edited = edited.map_err(|error| not_editable(&error))?;

@@ -105,7 +105,8 @@ fn upgrade_warning(conflict: BuildConflict, members: &[Member<'_>]) -> Option<St
             first.node.host
         ),
     };
-    let (warning, edit) = (conflict.upgrade_warning(), spec_edit(conflict));
+    let warning = conflict.upgrade_warning();
+    let edit = spec_edit(conflict);
     Some(format!("{warning}; before the upgrade, {provide_key}{edit}"))
 }
 
@@ -115,7 +116,8 @@ fn upgrade_damage(
     affected: &[Member<'_>],
     others: &[Member<'_>],
 ) -> Option<String> {
-    let (upgraded, remaining) = (names(affected), names(others));
+    let upgraded = names(affected);
+    let remaining = names(others);
     let downgrade = || format!("{}, then {}", install(others, &upgraded), spec_edit(conflict));
     if conflict != BuildConflict::DefaultCipher {
         return Some(format!(

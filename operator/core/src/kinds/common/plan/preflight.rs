@@ -36,7 +36,8 @@ pub fn of_joiner<'a>(
     .into_iter()
     .flatten()
     .collect();
-    let (mut versions, mut clocks) = (None, None);
+    let mut versions = None;
+    let mut clocks = None;
     for member in members {
         versions = versions.or_else(|| versions_differ(joiner, member));
         clocks = clocks.or_else(|| clocks_differ(joiner, member));
@@ -197,7 +198,8 @@ fn has_no_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
         return None;
     }
     let guests: Vec<_> = inventory.guests.iter().map(u32::to_string).collect();
-    let (host, guests) = (&node.host, guests.join(", "));
+    let host = &node.host;
+    let guests = guests.join(", ");
     let cure = Field::of_host(host, "importGuests").set(true);
     let message =
         format!("{host} cannot join while it has guests: {guests} (to keep them, {STEP})");
@@ -266,7 +268,8 @@ fn is_idle(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
 }
 
 fn versions_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle> {
-    let (own, other) = (&joiner.view.fitness, &member.view.fitness);
+    let own = &joiner.view.fitness;
+    let other = &member.view.fitness;
     // The join would succeed, but every later reload would be refused.
     let blocks_reloads = own.reloads_apart_from(other).then_some(Package::Corosync);
     let package = own.unlike(other).or(blocks_reloads)?;
@@ -278,7 +281,8 @@ fn versions_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle>
         };
         format!("{} has {name} {}", node.host, version.as_deref().unwrap_or_default())
     };
-    let (joiner, member) = (describe(joiner), describe(member));
+    let joiner = describe(joiner);
+    let member = describe(member);
     let message = format!("{joiner} and {member}, which are incompatible; upgrade the older one");
     Some(Obstacle::new(Blocker::VersionsDiffer, message))
 }

@@ -109,7 +109,8 @@ pub(crate) fn remove(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
 
 /// Refuses unless the running nodes have quorum without the options, and after a rollback.
 fn refuse_loss_of_quorum(builder: &PlanBuilder<'_>, options: &str) -> Result<(), Obstacle> {
-    let (config, running) = (builder.config(), builder.group());
+    let config = builder.config();
+    let running = builder.group();
     let mut votes = config.node_votes();
     let listed = expected(&votes) + config.qdevice_votes();
     votes.retain(|id, _| running.contains_key(id));

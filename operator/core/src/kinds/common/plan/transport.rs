@@ -29,7 +29,8 @@ pub fn absent(baseline: &Baseline<'_>) -> Option<String> {
 
 /// Describes a daemon whose transport differs from the file's. Its next start would isolate it.
 pub fn differs(baseline: &Baseline<'_>, member: &Member<'_>) -> Option<String> {
-    let (host, written) = (&member.node.host, baseline.config.transport());
+    let host = &member.node.host;
+    let written = baseline.config.transport();
     let started = member.view.started_with.get(TRANSPORT)?;
     (*started != written.to_string()).then(|| {
         format!(
@@ -45,7 +46,8 @@ pub fn refuse_unsupported(
     baseline: &Baseline<'_>,
     to: Transport,
 ) -> Result<(), Obstacle> {
-    let (config, wanted) = (&baseline.config, &desired.totem);
+    let config = &baseline.config;
+    let wanted = &desired.totem;
     if to.is_knet() {
         let encrypts = wanted.cipher.is_some_and(|cipher| cipher != Cipher::None);
         let lacks = |member: &&Member<'_>| member.view.authkey.is_none();
@@ -69,10 +71,12 @@ pub fn refuse_unsupported(
             format!("{to} supports only link 0; first {STEP} without the other links"),
         );
     }
-    let (now, none) = (config.crypto(), (Cipher::None, Hash::None));
+    let now = config.crypto();
+    let none = (Cipher::None, Hash::None);
     let is_confirmed = (wanted.cipher, wanted.hash) == (Some(none.0), Some(none.1));
     if (now.cipher, now.hash) != none && !is_confirmed {
-        let (cipher, hash) = (now.cipher, now.hash);
+        let cipher = now.cipher;
+        let hash = now.hash;
         let cure = Field::of_cluster("totem.crypto").set("{cipher: None, hash: None}");
         return refuse(
             cure,

@@ -33,7 +33,9 @@ pub(crate) fn step(
     let Some(node) = id.and_then(|id| builder.config().node(id)) else {
         return Obstacle::stop(Blocker::NoVotes, "there is no member to give a vote to");
     };
-    let (id, name, now) = (node.id, node.name.clone(), node.votes());
+    let id = node.id;
+    let name = node.name.clone();
+    let now = node.votes();
     let (votes, summary) = match step {
         Step::Lend => (now.saturating_add(1), format!("Give {name} a temporary vote")),
         Step::TakeBack => (now.saturating_sub(1), format!("Remove the temporary vote of {name}")),

@@ -238,7 +238,9 @@ struct Split {
 
 /// Links move one at a time, after additions and before removals, so that the most links are available.
 fn split(goal: Goal, baseline: &Baseline<'_>) -> Result<Split, Obstacle> {
-    let (mut now, mut fallback, mut later) = (Goal::default(), None, goal);
+    let mut now = Goal::default();
+    let mut fallback = None;
+    let mut later = goal;
     if later.moves.is_empty() {
         now = take(&mut later);
     } else if !later.add.is_empty() || !later.options.is_empty() {

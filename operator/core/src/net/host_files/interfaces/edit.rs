@@ -62,7 +62,8 @@ impl NetworkFiles {
         };
         let mut head = stanza.head.with_word(3, "static");
         if !stanza.is_auto {
-            let (indent, end) = (stanza.head.indent(), line_end(self.text(stanza.head.path)));
+            let indent = stanza.head.indent();
+            let end = line_end(self.text(stanza.head.path));
             let words = head.trim_start_matches(is_gap);
             head = format!("{indent}auto {interface}{end}{indent}{words}");
         }
@@ -110,7 +111,8 @@ impl NetworkFiles {
 
     /// Removes `old`. If that is in a file of the administrator, its successor `new` takes its line.
     pub(crate) fn replace_address(&mut self, old: IpAddr, new: IpNet) -> Option<()> {
-        let (former, successor) = (self.find(old)?, self.find(new.addr())?);
+        let former = self.find(old)?;
+        let successor = self.find(new.addr())?;
         let ((kept, kept_line), (dropped, dropped_line), mut splices) = if is_own(former.1.path) {
             (successor, former, Vec::new())
         } else {
@@ -131,7 +133,8 @@ impl NetworkFiles {
     /// ifupdown2 pairs the addresses of an interface with their options by position, across its stanzas.
     /// So an option gets a new value, because its removal would shift those of later addresses.
     fn rewrite_address(&self, stanza: &Stanza, address: &Line, new: IpNet) -> Vec<Splice> {
-        let (mut splices, mut has_netmask) = (Vec::new(), false);
+        let mut splices = Vec::new();
+        let mut has_netmask = false;
         for line in stanza.network_options(address) {
             has_netmask |= line.sets("netmask");
             splices.push(if line.sets("broadcast") {

@@ -39,11 +39,13 @@ impl NetworkFiles {
                 !["none", "all", "regex", "glob"].contains(word) && !word.starts_with('#')
             };
             let names = line.words().skip(1).take_while(is_name);
-            let (upper, path) = (stanza.interface.as_str(), line.path);
+            let upper = stanza.interface.as_str();
+            let path = line.path;
             ports.extend(names.map(|lower| Layer { upper, lower, path }));
         }
         for (stanza, line) in MASTERS.iter().flat_map(|option| self.options(option)) {
-            let (lower, path) = (stanza.interface.as_str(), line.path);
+            let lower = stanza.interface.as_str();
+            let path = line.path;
             ports.extend(line.word(1).map(|upper| Layer { upper, lower, path }));
         }
         ports.retain(|port| self.value(port.lower, "ovs-type") != Some("OVSIntPort"));
@@ -103,7 +105,9 @@ impl NetworkFiles {
         exists: impl Fn(&str) -> bool,
     ) -> Option<MissingCard> {
         let mut open = vec![self.holders(address).next()?];
-        let (ports, mut seen, mut cards) = (self.ports(), BTreeSet::new(), Vec::new());
+        let ports = self.ports();
+        let mut seen = BTreeSet::new();
+        let mut cards = Vec::new();
         while let Some((name, path)) = open.pop() {
             if !seen.insert(name) {
                 continue;

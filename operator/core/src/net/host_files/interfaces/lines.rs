@@ -21,7 +21,9 @@ pub(super) fn is_gap(c: char) -> bool {
 }
 
 pub(super) fn split(path: &'static str, text: &str) -> Vec<Line> {
-    let (mut lines, mut start, mut at) = (Vec::new(), 0, 0);
+    let mut lines = Vec::new();
+    let mut start = 0;
+    let mut at = 0;
     while at < text.len() {
         let gap_start = text[at..].find(is_gap).map_or(text.len(), |found| at + found);
         at = text[gap_start..].find(|c| !is_gap(c)).map_or(text.len(), |found| gap_start + found);
@@ -81,7 +83,8 @@ impl Line {
 
     /// The text with one word replaced.
     pub fn with_word(&self, index: usize, new: &str) -> String {
-        let (mut text, mut count) = (String::new(), 0);
+        let mut text = String::new();
+        let mut count = 0;
         for piece in self.text.split_inclusive(is_gap) {
             let word = piece.trim_end_matches(is_gap);
             text.push_str(if !word.is_empty() && count == index { new } else { word });

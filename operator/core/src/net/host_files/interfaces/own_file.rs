@@ -69,7 +69,8 @@ impl NetworkFiles {
 
     /// Moves the file to where ifupdown2 reads it at the right point, or removes it if it is empty.
     pub(super) fn place_own_file(&mut self) -> Result<(), EditRefusal> {
-        let (path, text) = (self.own_path(), self.own_text().to_owned());
+        let path = self.own_path();
+        let text = self.own_text().to_owned();
         let is_empty = text.trim() == HEADER.trim();
         if !is_empty && self.is_read_last(path) {
             return Ok(());

@@ -63,8 +63,11 @@ fn matches_name(pattern: &str, name: &str) -> bool {
     if name.starts_with('.') && !pattern.starts_with('.') {
         return false;
     }
-    let (pattern, name): (Vec<_>, Vec<_>) = (pattern.chars().collect(), name.chars().collect());
-    let (mut in_pattern, mut in_name, mut last_star) = (0, 0, None);
+    let pattern: Vec<_> = pattern.chars().collect();
+    let name: Vec<_> = name.chars().collect();
+    let mut in_pattern = 0;
+    let mut in_name = 0;
+    let mut last_star = None;
     while let Some(c) = name.get(in_name) {
         if pattern.get(in_pattern) == Some(&'*') {
             in_pattern += 1;
@@ -90,7 +93,8 @@ fn match_start(pattern: &[char], c: char) -> Option<usize> {
     let Some(end) = end.filter(|_| first == '[') else {
         return (first == '?' || first == c).then_some(1);
     };
-    let (mut set, mut is_in_set) = (&pattern[start..end], false);
+    let mut set = &pattern[start..end];
+    let mut is_in_set = false;
     while let [low, '-', high, rest @ ..] | [low @ high, rest @ ..] = set {
         is_in_set |= (*low..=*high).contains(&c);
         set = rest;

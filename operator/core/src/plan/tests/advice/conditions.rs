@@ -32,7 +32,8 @@ fn restarting() -> World {
 
 #[test]
 fn a_waiting_change_starts_when_approved_and_is_dropped_with_its_spec() {
-    let (mut world, plan) = (restarting(), proven(&restarting()));
+    let mut world = restarting();
+    let plan = proven(&restarting());
     let with = |world: &World, approved| ManagedCluster {
         open: Some(OpenChange { approved, ..open_change(&plan) }),
         ..state(world)
@@ -61,7 +62,9 @@ fn between_stages() -> (World, OpenChange) {
     let change = OpenChange { released: 1, ..open_change(&proven(&world)) };
     projection::apply(&mut world.observed, &change.stages[..1]);
     for view in world.observed.hosts.values_mut() {
-        let (digest, result, message) = (change.digest, StageResult::Confirmed, String::new());
+        let digest = change.digest;
+        let result = StageResult::Confirmed;
+        let message = String::new();
         view.applied =
             Some(AppliedStage { change: change.number, digest, stage: 1, result, message });
     }
@@ -147,7 +150,8 @@ fn a_repair_after_each_rollback_does_not_renew_the_retries() {
 
 #[test]
 fn reported_drift_ends_when_it_is_reverted_corrected_or_added_to_the_spec() {
-    let (mut loaded, mut on_disk) = (managed(), cluster());
+    let mut loaded = managed();
+    let mut on_disk = cluster();
     loaded.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
     edit_disk(&mut on_disk, 3);
     for mut world in [loaded.clone(), on_disk, edited(ADDRESS)] {
@@ -168,7 +172,8 @@ fn reported_drift_ends_when_it_is_reverted_corrected_or_added_to_the_spec() {
 
 #[test]
 fn a_rescue_waits_only_while_the_old_link_fails() {
-    let (failing, mut unknown) = (rescue::cut(rescue::adding()), rescue::adding());
+    let failing = rescue::cut(rescue::adding());
+    let mut unknown = rescue::adding();
     unknown.host(3).connected = false;
     let plan = proven(&failing);
     for (world, ends) in [(failing, false), (unknown, false), (rescue::adding(), true)] {

@@ -116,7 +116,8 @@ fn of_joins() -> Vec<Case> {
         outdated("NodeIdBuried", with_id, |w| w.host(1).tombstones.extend([tombstone()]))
             .fix("Omit `nodeId`", |w| w.node(3).node_id = None),
         outdated("TombstonesNotHandedOn", growing(), |w| {
-            let (name, node_id) = ("n9".parse().unwrap(), id(9));
+            let name = "n9".parse().unwrap();
+            let node_id = id(9);
             w.host(1).tombstones.insert(Tombstone { name, node_id, ..tombstone() });
         })
         .wait("only outdated"),

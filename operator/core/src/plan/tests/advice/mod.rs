@@ -101,7 +101,8 @@ fn the_advice_of_blockers_and_guards_leads_to_the_spec() {
 
 #[test]
 fn an_obstacle_carries_the_edits_and_commands_that_its_message_names() {
-    let (mut cured, mut without_cure) = (0, Vec::new());
+    let mut cured = 0;
+    let mut without_cure = Vec::new();
     for obstacle in cases().iter().filter_map(Case::obstacle) {
         assert!(!obstacle.message.contains(crate::reason::STEP), "{obstacle:?}");
         let mut rest = obstacle.message.clone();

@@ -207,7 +207,8 @@ fn qdevice() -> Vec<Case> {
             w.witness().addresses.push("10.8.0.9".parse().unwrap());
         })
         .fix("`quorum.device.address`", |w| {
-            let (witness, address) = ("w1".parse().unwrap(), "10.8.0.9".parse().ok());
+            let witness = "w1".parse().unwrap();
+            let address = "10.8.0.9".parse().ok();
             w.wanted().voter = Voter::Managed { witness, address };
         }),
         blocked(Blocker::DeviceNameTaken, adding_qdevice(), |w| {

@@ -24,7 +24,8 @@ fn write(before: &str, lines: &[(Traffic, Option<Transfer>)]) -> Result<String, 
 
 #[test]
 fn desired_type_keeps_the_network_and_desired_line_replaces_it() {
-    let (lan, wan) = (Some("10.1.2.0/24"), Some("10.9.0.0/16"));
+    let lan = Some("10.1.2.0/24");
+    let wan = Some("10.9.0.0/16");
     let insecure = TransferWish::Type(TransferType::Insecure);
     assert_eq!(insecure.line(Some(secure(lan))), Some(line(TransferType::Insecure, lan)));
     assert_eq!(insecure.line(None), Some(line(TransferType::Insecure, None)));

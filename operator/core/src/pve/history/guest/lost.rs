@@ -35,7 +35,8 @@ impl LostGuest {
         });
         let base = base.and_then(|version| timeline.file_at(version));
         let is_deletion = timeline.was_only_deleted_after(lost);
-        let (lost, present) = (timeline.file_at(lost), timeline.present());
+        let lost = timeline.file_at(lost);
+        let present = timeline.present();
         let sides = Sides { base, lost, present, is_deletion };
         let removal = sides.removal();
         let goal = match (sides.lost, &removal) {

@@ -68,10 +68,12 @@ pub fn misfits(timeline: &Timeline, version: i64) -> Vec<Misfit> {
             found.push(Misfit::OutdatedDisk { slot: slot.to_owned(), volume: volume.to_owned() });
         }
     }
-    let (then, now) = (wanted.config.snapshots(), last.config.snapshots());
+    let then = wanted.config.snapshots();
+    let now = last.config.snapshots();
     found.extend(now.difference(&then).map(|name| Misfit::UnlistedSnapshot((*name).to_owned())));
     found.extend(then.difference(&now).map(|name| Misfit::MissingSnapshot((*name).to_owned())));
-    let (then, mut now) = (wanted.config.disks(), last.config.disks());
+    let then = wanted.config.disks();
+    let mut now = last.config.disks();
     for (volume, size) in then {
         match (size, now.remove(volume)) {
             (_, None) => found.push(Misfit::MissingDisk(volume.to_owned())),

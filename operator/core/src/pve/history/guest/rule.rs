@@ -279,7 +279,8 @@ impl Case<'_> {
             return Err(Reason::Hibernated { node: present.node().to_owned(), id: self.id });
         }
         let Some(lock) = present.config.lock() else { return self.require_no_task(present.node()) };
-        let (node, lock) = (present.node().to_owned(), lock.chars().take(32).collect());
+        let node = present.node().to_owned();
+        let lock = lock.chars().take(32).collect();
         Err(Reason::Locked { node, lock, tool: tool(present), id: self.id })
     }
 

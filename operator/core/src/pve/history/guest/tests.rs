@@ -66,7 +66,8 @@ fn contents(config: Option<&str>, firewall: Option<&str>) -> GuestContents {
 #[test]
 fn an_imported_guest_never_replaces_or_inherits_a_file() {
     let place = |staged_rules, config, rules, owner| {
-        let (staged, found) = (contents(Some("vm"), staged_rules), contents(config, rules));
+        let staged = contents(Some("vm"), staged_rules);
+        let found = contents(config, rules);
         let arrival = Arrival { id: 100, staged: &staged, found: &found, owner };
         arrival.placement(Operation::Import("n3"), &running_on(&["n3"]))
     };

@@ -40,7 +40,8 @@ fn a_restore_ends_when_the_file_is_edited_again() {
 
 #[test]
 fn a_rejoin_ends_when_the_member_returns_by_itself() {
-    let (change, mut hosts) = (repair(Action::RejoinCluster { generation: None }), hosts(4, None));
+    let change = repair(Action::RejoinCluster { generation: None });
+    let mut hosts = hosts(4, None);
     assert_eq!(unapproved(&change, &hosts), superseded(SupersededBy::FaultChanged));
     let view = hosts.get_mut(&host("n1")).unwrap();
     (view.quorate, view.pmxcfs_writable) = (false, false);

@@ -32,8 +32,10 @@ fn rules_that_the_join_would_switch_on_are_refused() {
 
 #[test]
 fn a_group_that_stands_above_its_alias_in_the_cluster_is_refused() {
-    let (alias, group) = ("[ALIASES]\nweb 10.0.0.8\n", "[group dmz]\nIN DROP -source web\n");
-    let (own, cluster) = ([alias, group].concat(), [group, alias].concat());
+    let alias = "[ALIASES]\nweb 10.0.0.8\n";
+    let group = "[group dmz]\nIN DROP -source web\n";
+    let own = [alias, group].concat();
+    let cluster = [group, alias].concat();
     assert_refused(
         &[NIC, (RULES, "[RULES]\nGROUP dmz\n"), (CLUSTER_FW, &own)],
         &[(CLUSTER_FW, &cluster)],

@@ -223,7 +223,8 @@ fn unencrypted_migration_that_has_left_the_spec_is_not_healthy_and_causes_no_wri
 #[test]
 fn an_operator_that_keeps_crashing_reverts_to_the_same_values() {
     play("none", async |repository| {
-        let (earlier, before) = (reverting(&first_commit()), repository.hosts());
+        let earlier = reverting(&first_commit());
+        let before = repository.hosts();
         repository.0.with(|world| world.rates.operator_crash = 30);
         for _ in 0..4 {
             repository.sync(&edited(&earlier, &three_settings())).await;

@@ -60,7 +60,8 @@ pub fn reverting(commit: &Value) -> Value {
 /// A change with the risk `Outage` stops all daemons, and the last one loses quorum first.
 fn expect_approved_outage(world: &mut World) {
     let is_approved = world.api.all(Kind::Change).any(|(_, change)| {
-        let (spec, status) = (&change.value["spec"], &change.value["status"]);
+        let spec = &change.value["spec"];
+        let status = &change.value["status"];
         spec["plan"]["risk"] == "Outage" && spec["approved"] == true && status["outcome"].is_null()
     });
     if is_approved {

@@ -110,7 +110,8 @@ fn a_gateway_outside_the_old_network_stays() {
         [("10.50.0.3/24", "10.60.0.3/24", "192.0.2.1"), ("fd50::3/64", "fd60::3/64", "fe80::1")]
     {
         let text = INSTALLED.replace("10.50.0.3/24", old).replace("10.50.0.1", gateway);
-        let (from, to) = (net(old).addr().to_string(), net(new).addr().to_string());
+        let from = net(old).addr().to_string();
+        let to = net(new).addr().to_string();
         for goes_back in [false, true] {
             let mut host = Host::with(&text).and(HOSTS, &format!("{from} n3\n"));
             host.addresses = vec![net(old)];

@@ -48,7 +48,8 @@ pub fn refuse_connected(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     let Some((Member { node, view }, evidence)) = away.find_map(connected) else {
         return Ok(());
     };
-    let (host, because) = (&node.host, view.declared_away().unwrap_or_default());
+    let host = &node.host;
+    let because = view.declared_away().unwrap_or_default();
     let message = format!(
         "{host} is declared away ({because}) and its agent is disconnected, but {evidence}; start \
          the agent there, or power the machine off"

@@ -56,7 +56,8 @@ impl<'a> KnownConfigs<'a> {
         let quorate = known.iter().filter(is_quorate);
         let rest = known.iter().filter(|member| !is_quorate(member));
         let all = quorate.chain(rest).flat_map(|m| files(m.view).map(|file| (&m.node.host, file)));
-        let (mut own, mut fault) = (None, None);
+        let mut own = None;
+        let mut fault = None;
         for (host, FileView { digest, .. }) in all {
             let Some(text) = self.0.get(digest) else { continue };
             match check_config(name, host, &text.config) {

@@ -221,7 +221,8 @@ fn leavers<'a>(
 /// be wrong. This checks its agent, its corosync links and its connection to the witness.
 fn refuse_living(baseline: &Baseline<'_>, witness: Option<&WitnessView>) -> Result<(), Obstacle> {
     for (id, Member { node, view }) in baseline.in_state(MemberState::Dead) {
-        let (host, because) = (&node.host, view.declared_dead().unwrap_or_default());
+        let host = &node.host;
+        let because = view.declared_dead().unwrap_or_default();
         let refuse = |evidence: String| {
             let message = format!(
                 "{host} is declared dead ({because}), but {evidence}; power it off, or withdraw \
@@ -268,7 +269,8 @@ fn gone<'a>(
 /// member runs the configuration of /etc/pve. Otherwise that configuration is not known to work.
 fn agrees(baseline: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> {
     let Member { node, view } = member;
-    let (host, version) = (&node.host, baseline.conf.version);
+    let host = &node.host;
+    let version = baseline.conf.version;
     // corosync is not running on this host. Its files may be outdated too, but the administrator
     // has to fix the reason why it exited.
     if let Some(why) = &view.idle {

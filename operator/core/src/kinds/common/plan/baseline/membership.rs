@@ -40,7 +40,8 @@ pub fn check_reports_current(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     if outdated.is_empty() {
         return Ok(());
     }
-    let (outdated, missing) = (outdated.join(", "), missing(baseline));
+    let outdated = outdated.join(", ");
+    let missing = missing(baseline);
     let missing = missing.map(|missing| format!("{missing}; ")).unwrap_or_default();
     let message = format!("{missing}no report from {outdated} since the membership changed");
     Obstacle::stop(Blocker::NotQuorate, message)
@@ -61,7 +62,8 @@ fn missing(baseline: &Baseline<'_>) -> Option<String> {
     let outside = side(false);
     (!outside.is_empty()).then(|| {
         let verb = if outside.len() == 1 { "is" } else { "are" };
-        let (inside, outside) = (side(true).join(", "), outside.join(", "));
+        let inside = side(true).join(", ");
+        let outside = outside.join(", ");
         format!("the cluster has quorum on {inside}, but {outside} {verb} not in that membership")
     })
 }
