@@ -307,7 +307,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "a configuration and its rollback have the same version",
         finder: Sim("--features none --hosts 3 --tale none --faults none"),
-        edits: &[(PLAN_BUILDER, "(self.next, self.next.next())", "(self.next, self.next)")],
+        edits: &[(PLAN_BUILDER, "rollback_version = «self.next.next()»", "self.next")],
     },
     Bug {
         name: "no link is ever removed",
