@@ -133,6 +133,8 @@ async fn attempt(host: Host, copy: OutsideCopy, nodes: BTreeSet<String>) -> io::
     let read = |host: &Host| ["storage.cfg", GUESTS_HELD].map(|it| host.guest_files.read_path(it));
     let [storages, held] = host.ask(Source::Pmxcfs, read).map_err(io::Error::other)?;
     if held?.is_some() {
+        // No copy is due, so an earlier failure says nothing.
+        host.notes.write_note(Note::Copy, b"")?;
         return Err(io::Error::other("the restore is not finished"));
     }
     let storages = String::from_utf8_lossy(&storages?.unwrap_or_default()).into_owned();
@@ -149,7 +151,21 @@ async fn attempt(host: Host, copy: OutsideCopy, nodes: BTreeSet<String>) -> io::
 mod tests {
     use super::*;
     use crate::host::outside_copy::settings::failure;
+    use crate::ports::Content;
     use crate::testing::FakeHost;
+
+    #[tokio::test]
+    async fn no_failure_is_reported_while_guests_are_held() {
+        let host = FakeHost::fresh().host();
+        let copy = OutsideCopy::default();
+        store_settings(&host, &Settings { copy: copy.clone(), is_from_spec: false }).unwrap();
+        let nodes = BTreeSet::from(["n1".to_owned()]);
+        attempt(host.clone(), copy.clone(), nodes.clone()).await.unwrap();
+        assert!(failure(&host).is_some());
+        host.history.write_path(GUESTS_HELD, &Content::File("vm: 100\n".into())).unwrap();
+        attempt(host.clone(), copy, nodes).await.unwrap_err();
+        assert_eq!(failure(&host), None);
+    }
 
     #[tokio::test]
     async fn only_the_writer_reports_a_unit_that_does_not_finish() {
