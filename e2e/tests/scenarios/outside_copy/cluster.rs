@@ -1,8 +1,10 @@
 //! Three nodes with HA, a QDevice and the firewall are lost, together with their server.
 
+use std::time::Duration;
+
 use anyhow::{Result, ensure};
 use pvecm_e2e::hosts::interfaces;
-use pvecm_e2e::{Host, Lab, Options, ha, server};
+use pvecm_e2e::{Host, Lab, Options, ha, server, wait_until};
 
 use super::{
     COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, SECRET, Saved, furnish,
@@ -113,6 +115,11 @@ fn write_copies(lab: &Lab, n1: &Host<'_>) -> Result<Saved> {
     wait_for(lab, "n1", &format!("! grep {status} /etc/pve/ha/manager_status"))?;
     n1.sh("systemctl start pvecm-agent-copy")?;
     ensure!(n1.sh(COPIES)? == copies, "the idle cluster has written a copy");
+    n1.sh("pvecmctl link prefer 0 --yes")?;
+    let is_copied = format!("test \"$({COPIES})\" != '{}'", copies.trim());
+    wait_until(Duration::from_secs(40), "a copy with the new corosync.conf", || {
+        n1.sh(&is_copied).map(drop).map_err(|error| format!("{error:#}"))
+    })?;
     let visible = n1.sh(&format!(
         "{COPIES}; kubectl get pvecluster,pvehost,pvechange,event -o yaml; journalctl"
     ))?;

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
+use pvecm_core::ids::Digest;
+use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::pve::outside_copy::hold::GUESTS_HELD;
 use pvecm_core::pve::outside_copy::storage::writer;
 use pvecm_crds::outside_copy::{KnownCopy, OutsideCopy, OutsideCopyStatus};
@@ -42,6 +44,8 @@ pub(super) struct CopyMonitor {
     pub exchange: Exchange<Candidate>,
     /// The settings, and the nodes that have the same.
     known: Option<(OutsideCopy, BTreeSet<String>)>,
+    /// Whether the settings are the spec's, and the corosync.conf that a rebuild would start from.
+    basis: (bool, Option<Digest>),
     job: Job<io::Result<()>>,
     due: Option<Instant>,
     report: Option<OutsideCopyStatus>,
@@ -62,7 +66,11 @@ impl CopyMonitor {
     /// `may_write` is false while /etc/pve may be outdated, or a change is half done.
     pub fn update(&mut self, env: &Env, may_write: bool) {
         self.follow_record(env, may_write);
-        let copy = follow_spec(env);
+        let settings = follow_spec(env);
+        // A rebuild from a copy that lacks a node or the QDevice would not know what to guard against.
+        let is_from_spec = settings.as_ref().is_some_and(|settings| settings.is_from_spec);
+        let basis = (is_from_spec, env.state.pmxcfs_conf.as_ref().map(ConfFile::digest));
+        let copy = settings.map(|settings| settings.copy);
         let node = env.state.hostname.clone();
         if copy.is_some() || self.known.is_some() {
             self.exchange.tell(env, Candidate { node: node.clone(), copy: copy.clone() });
@@ -70,7 +78,8 @@ impl CopyMonitor {
         let peers = self.exchange.heard().values().filter(|peer| peer.copy == copy);
         let nodes = peers.map(|peer| peer.node.clone()).chain([node]).collect();
         let known = copy.map(|copy| (copy, nodes));
-        if known != self.known {
+        if known != self.known || basis != self.basis {
+            self.basis = basis;
             (self.known, self.due) = (known, Some(Instant::now() + SETTLES));
             self.record_due = None;
         }
@@ -108,7 +117,7 @@ impl CopyMonitor {
 }
 
 /// Stores what the spec says, and returns the settings that apply.
-fn follow_spec(env: &Env) -> Option<OutsideCopy> {
+fn follow_spec(env: &Env) -> Option<Settings> {
     // The spec replaces settings that cannot be used. Without one, the inspection reports them.
     let stored = settings(&env.host).ok().flatten();
     let specified = env.api.cluster().and_then(|claim| claim.outside_copy.clone());
@@ -118,14 +127,14 @@ fn follow_spec(env: &Env) -> Option<OutsideCopy> {
         if stored.as_ref() != Some(&specified) {
             store_settings(&env.host, &specified).ok()?;
         }
-        return Some(specified.copy);
+        return Some(specified);
     }
     let stored = stored?;
     if stored.is_from_spec && env.api.host().is_some() {
         let _disk_is_read_only = env.host.disk.remove(DiskFile::CopySettings);
         return None;
     }
-    Some(stored.copy)
+    Some(stored)
 }
 
 /// An error means that nothing was tried.

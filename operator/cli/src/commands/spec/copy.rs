@@ -115,8 +115,9 @@ impl Enable {
                 .context("new copies cannot be opened; repeat the command with --new-key")?,
         };
         output::note(format!(
-            "The outside copy is enabled, and {} has the newest copy.",
-            copy.storage
+            "The outside copy on {} is enabled. A change reaches it within five minutes, or at once with \
+             `pvecmctl copy write` on {}.",
+            copy.storage, written.node
         ));
         about_sheet.lines().for_each(output::note);
         Ok(())
@@ -217,6 +218,7 @@ async fn store(editor: &Editor, copy: Option<&OutsideCopy>) -> anyhow::Result<()
 
 /// What a sheet says about a copy that was written.
 struct Written {
+    node: String,
     cluster: String,
     copy: OutsideCopy,
     signer: String,
@@ -267,7 +269,13 @@ async fn wait_for_copy(editor: &Editor, copy: &OutsideCopy) -> anyhow::Result<Wr
         key_name(&copy.recipient)
     );
     let source = known.and_then(|known| known.source.clone()).unwrap_or_default();
-    Ok(Written { cluster: snapshot.cluster.effective_name(), copy: copy.clone(), signer, source })
+    Ok(Written {
+        node: node.to_owned(),
+        cluster: snapshot.cluster.effective_name(),
+        copy: copy.clone(),
+        signer,
+        source,
+    })
 }
 
 #[cfg(test)]
