@@ -74,7 +74,11 @@
   quiet: true
   members: [n1, n2, n3]
   do:
-  - {on: [n1], sh: mkdir -p /mnt/backup; mount -t tmpfs backup /mnt/backup}
+  # An overlay stands in for a disk of its own, because a directory in memory is refused.
+  - on: [n1]
+    sh: |
+      mkdir -p /mnt/backup /run/disk/lower /run/disk/upper /run/disk/work
+      mount -t overlay backup -o lowerdir=/run/disk/lower,upperdir=/run/disk/upper,workdir=/run/disk/work /mnt/backup
   - run: copy enable backup
   - {on: [n1], sh: ls /mnt/backup/pvecm-copies/*/*.tar}
   - run: copy disable

@@ -83,7 +83,9 @@ fn restore_deletion(site: &mut Site) -> Result<()> {
 fn look_around(site: &mut Site) -> Result<()> {
     site.server(
         r"printf '\ndir: nas\n\tpath /mnt/nas\n' >> /etc/pve/storage.cfg
-          mount --mkdir -t tmpfs nas /mnt/nas; pvecmctl copy enable nas",
+          mkdir -p /run/disk/lower /run/disk/upper /run/disk/work
+          mount --mkdir -t overlay nas -o lowerdir=/run/disk/lower,upperdir=/run/disk/upper,workdir=/run/disk/work /mnt/nas
+          pvecmctl copy enable nas",
     )?;
     site.browser.sees("#copy", "Written to nas", SOON)?;
     site.browser.click("[formaction*=Measure]")?;
