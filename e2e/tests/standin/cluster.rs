@@ -122,7 +122,8 @@ fn a_lock_is_exclusive_refreshed_by_its_holder_and_removable_by_any_node() {
     assert!(n2.fails(&utime("0")).contains("Permission denied"));
     n2.ok(&format!("mkdir {lock}"));
     n1.ok(&format!("rmdir {lock}"));
-    n2.fails(&format!("test -e {lock}"));
+    // A read is local, and n2 may get the removal later than n1.
+    n2.until(5, &format!("test ! -e {lock}"));
 }
 
 #[test]
