@@ -218,7 +218,11 @@ qnetd_clients() {
 
 # Names the clusters for which the CA of corosync-qnetd has signed a certificate.
 qnetd_signed() {
-    names=$(find /etc/corosync/qnetd/nssdb -name 'cluster-*.crt' -printf '%f\n' 2>/dev/null || true)
+    store=/etc/corosync/qnetd/nssdb
+    names=
+    if [ -e "$store" ]; then
+        names=$(find "$store/" -name 'cluster-*.crt' -printf '%f\n' 2>&1) || fail "$names"
+    fi
     reply clusters "$(printf '%s\n' "$names" | sed 's/^cluster-//; s/\.crt$//' | xargs)"
 }
 
