@@ -5455,6 +5455,126 @@ spec:
                       type: object
                     maxItems: 64
                     type: array
+                  guestTable:
+                    description: What the guests need from the node on which they
+                      start. Absent if that is unknown.
+                    nullable: true
+                    properties:
+                      interfaces:
+                        description: This host's network interfaces, without those
+                          of guests. Absent if they are unknown.
+                        items:
+                          maxLength: 15
+                          type: string
+                        maxItems: 1024
+                        nullable: true
+                        type: array
+                      nodes:
+                        description: This node and the nodes that it misses, with
+                          at most 4096 guests together.
+                        items:
+                          description: The guests of one node, without its templates.
+                          properties:
+                            containers:
+                              description: Those that are containers.
+                              items:
+                                format: int32
+                                maximum: 2147483647
+                                minimum: 1
+                                type: integer
+                              maxItems: 4096
+                              type: array
+                            guests:
+                              description: The IDs of its guests.
+                              items:
+                                format: int32
+                                maximum: 2147483647
+                                minimum: 1
+                                type: integer
+                              maxItems: 4096
+                              type: array
+                            name:
+                              description: The node's name.
+                              maxLength: 64
+                              type: string
+                            needs:
+                              description: What limits the nodes on which they start.
+                              items:
+                                description: Something that limits the nodes on which
+                                  guests start.
+                                properties:
+                                  guests:
+                                    description: The guests that have it.
+                                    items:
+                                      format: int32
+                                      maximum: 2147483647
+                                      minimum: 1
+                                      type: integer
+                                    maxItems: 4096
+                                    type: array
+                                  kind:
+                                    description: '`Lock`: a lock that no task holds.
+                                      `StrictRule`, `PreferenceRule` and `SeparationRule`:
+                                      a rule of HA. `Storage` and `Mapping`: one that
+                                      only `nodes` have. `LocalDisk`: a local storage,
+                                      with replicas on `nodes`. `Bridge`. `LocalResource`:
+                                      a device or a file of the node. `Unknown`: any
+                                      need that is not listed.'
+                                    enum:
+                                    - Unknown
+                                    - Lock
+                                    - StrictRule
+                                    - PreferenceRule
+                                    - SeparationRule
+                                    - Storage
+                                    - LocalDisk
+                                    - Mapping
+                                    - Bridge
+                                    - LocalResource
+                                    type: string
+                                  name:
+                                    description: Its name.
+                                    maxLength: 256
+                                    type: string
+                                  nodes:
+                                    description: The nodes that meet it. In a rule,
+                                      a colon and a priority may follow the name.
+                                    items:
+                                      maxLength: 72
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - kind
+                                - name
+                                type: object
+                              maxItems: 256
+                              type: array
+                            startedAtBoot:
+                              description: Those that have `onboot` and that HA does
+                                not manage.
+                              items:
+                                format: int32
+                                maximum: 2147483647
+                                minimum: 1
+                                type: integer
+                              maxItems: 4096
+                              type: array
+                            startedByHa:
+                              description: Those that HA keeps running.
+                              items:
+                                format: int32
+                                maximum: 2147483647
+                                minimum: 1
+                                type: integer
+                              maxItems: 4096
+                              type: array
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
                   knownCopy:
                     description: The key and the settings of the outside copy, on
                       every node. They outlast a disabled copy.

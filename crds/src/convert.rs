@@ -11,6 +11,7 @@ mod counters;
 mod desired;
 mod file_history;
 mod guest_import;
+mod guest_table;
 mod health;
 mod host;
 mod host_edit;

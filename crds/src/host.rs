@@ -7,6 +7,7 @@
 
 mod guest_changes;
 mod guest_import;
+mod guest_table;
 mod ha;
 mod health;
 mod link;
@@ -26,6 +27,7 @@ pub use guest_changes::{GuestChange, GuestChangeKind, GuestRestore};
 pub use guest_import::{
     CatalogDefinition, CatalogGuests, HostCatalog, HostStorage, PendingImport, StorageScope,
 };
+pub use guest_table::{GuestNeed, GuestNeedKind, HostGuestTable, NodeGuests};
 pub use ha::{DisarmObstacle, HaState, HostHa};
 pub use health::{
     GuestWritten, HostHealth, HostNotifications, HostTrials, LinkOutages, NotificationTest,

@@ -11,6 +11,7 @@ use pvecm_core::net::link_quality::Large;
 use pvecm_core::reason::{self as advice, Means, STEP, compat};
 
 use super::file_history::{database_to_core, lost_write_to_core, offer_to_core, removal_to_core};
+use super::guest_table::{guest_report, ids_to_core};
 use crate::cluster::{PveCluster, PveClusterStatus};
 use crate::condition::{kind, reason};
 use crate::host::{self, HostHealth, HostNotifications, LinkClass, PathResult, PveHostStatus};
@@ -141,6 +142,8 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     health.lost_removals = reported.lost_writes.iter().filter_map(removal_to_core).collect();
     health.restorable_guests = reported.guest_changes.iter().filter_map(offer_to_core).collect();
     health.database = reported.database.as_ref().map(database_to_core);
+    health.guests = reported.guest_table.as_ref().map(guest_report);
+    health.running_guests = reported.running_guests.as_deref().map(ids_to_core);
     health
 }
 

@@ -46,6 +46,11 @@ same_variants!(
     CronBackupJob
 );
 same_variants!(StorageScope, pvecm_core::pve::guest_import::storage::StorageScope: Local, Shared, Ceph);
+same_variants!(
+    crate::host::GuestNeedKind, pvecm_core::pve::guest_needs::NeedKind:
+    Unknown, Lock, StrictRule, PreferenceRule, SeparationRule, Storage, LocalDisk, Mapping, Bridge,
+    LocalResource
+);
 same_variants!(Course, core::Course: Local, Write, Start, Restart, Outage, Datacenter);
 same_variants!(
     StageResult, core::StageResult: Prepared, Acting, Confirmed, RolledBack, Refused, Failed

@@ -73,6 +73,9 @@ pub struct HostHealth {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub running_guests: Option<Vec<i32>>,
+    /// What the guests need from the node on which they start. Absent if that is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guest_table: Option<super::HostGuestTable>,
     /// The last changes of the cluster's guests in this host's file history, the newest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]

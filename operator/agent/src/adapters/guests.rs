@@ -24,6 +24,8 @@ use crate::ports::{CommandError, ConfLock, Guests, SetCommand};
 /// Proxmox VE's lists of this node's tasks, with the older ones first.
 const TASK_LISTS: [&str; 3] =
     ["var/log/pve/tasks/index.1", "var/log/pve/tasks/index", "var/log/pve/tasks/active"];
+/// The tasks that stay open for hours, and lock no guest.
+const CONSOLES: [&str; 5] = ["vncproxy", "vncshell", "spiceproxy", "spiceshell", "termproxy"];
 /// The answer to a restore goes through corosync, so it stays short.
 const MOST_DESTROYED: usize = 64;
 
@@ -128,6 +130,14 @@ fn destruction(line: &str) -> Option<(u32, i64)> {
     Some((id.parse().ok()?, i64::from_str_radix(started, 16).ok()?)).filter(|_| has_succeeded)
 }
 
+/// The process of a task that may lock a guest, unless the line has the task's end.
+fn unfinished_task(line: &str) -> Option<u32> {
+    let fields: Vec<&str> = line.splitn(8, ':').collect();
+    let [_, _, pid, _, _, kind, _, rest] = fields[..] else { return None };
+    let is_open = rest.split_whitespace().count() <= 2 && !CONSOLES.contains(&kind);
+    u32::from_str_radix(pid, 16).ok().filter(|_| is_open)
+}
+
 /// `qm` names the cause between a general first line and its usage.
 fn refusal(error: CommandError) -> io::Error {
     let CommandError::Failed { stderr: Some(_), output, .. } = error else {
@@ -165,6 +175,13 @@ impl Guests for RealGuests {
         }
         destroyed.sort_by_key(|(_, time_secs)| *time_secs);
         destroyed.split_off(destroyed.len().saturating_sub(MOST_DESTROYED)).into_iter().collect()
+    }
+
+    fn may_run_task(&self) -> bool {
+        let Ok(active) = read_optional(&self.root.join(TASK_LISTS[2])) else { return true };
+        let active = String::from_utf8_lossy(&active.unwrap_or_default()).into_owned();
+        // The line of a killed task stays until another task begins.
+        active.lines().filter_map(unfinished_task).any(|pid| !matches!(self.process(pid), Ok(None)))
     }
 
     fn set_guest(&self, set: &SetCommand, address: Option<IpAddr>) -> io::Result<()> {
@@ -254,6 +271,20 @@ mod tests {
         let active = task("vzdestroy", 200, "1 0C WARNINGS: 1") + &task("qmdestroy", 103, "0");
         let (_root, guests) = machine(&[(TASK_LISTS[1], &index), (TASK_LISTS[2], &active)]);
         assert_eq!(guests.destroyed_guests(), [(100, 0x100), (200, 0x200)].into());
+    }
+
+    #[test]
+    fn a_task_runs_while_its_line_has_no_end_and_its_process_exists() {
+        for (pid, kind, end, runs) in [
+            ("0A", "vzdump", "0", true),
+            ("0B", "vzdump", "0", false),
+            ("0A", "vzdump", "1 0C OK", false),
+            ("0A", "vncshell", "0", false),
+        ] {
+            let active = format!("UPID:n1:{pid}:0B:0C:{kind}::root@pam: {end}\n");
+            let (_root, guests) = machine(&[(TASK_LISTS[2], &active), ("proc/10/stat", "")]);
+            assert_eq!(guests.may_run_task(), runs, "{active}");
+        }
     }
 
     #[test]

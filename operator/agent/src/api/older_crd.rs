@@ -19,6 +19,7 @@ fn to_85b297fa(status: &mut PveHostStatus) {
     if let Some(health) = &mut status.health {
         health.findings.iter_mut().for_each(|finding| finding.timeline.clear());
         health.known_copy = None;
+        health.guest_table = None;
         health.old_machine_ids.clear();
     }
 }

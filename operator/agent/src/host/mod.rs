@@ -5,6 +5,7 @@ pub(crate) mod catalog;
 pub mod encryption;
 pub mod guest_import;
 pub(crate) mod guest_rule;
+pub(crate) mod guest_table;
 pub mod host_edit;
 pub mod identity;
 pub(crate) mod inspect;

@@ -16,6 +16,10 @@ pub trait Guests: Send + Sync {
     /// When a task on this node last destroyed a guest with each ID, in seconds since 1970. It has only
     /// what Proxmox VE's list of tasks still shows.
     fn destroyed_guests(&self) -> BTreeMap<u32, i64>;
+    /// False if no task that could hold a guest's lock runs on this node.
+    fn may_run_task(&self) -> bool {
+        true
+    }
     /// Runs the command on this node, or over SSH on the node with this address. May take half a minute.
     fn set_guest(&self, command: &SetCommand, address: Option<IpAddr>) -> io::Result<()>;
     /// The output of `pvesm list` for a storage, in the same two ways. May take half a minute.

@@ -14,6 +14,10 @@ use super::services::Unit;
 pub trait Inspector: Send + Sync {
     /// A network interface, with the bridge, bond and cards below it.
     fn interface(&self, name: &str) -> Option<Interface>;
+    /// The names of all interfaces but those of guests.
+    fn interface_names(&self) -> Option<BTreeSet<String>> {
+        None
+    }
     /// The IPv6 addresses that have failed the kernel's duplicate address detection.
     fn rejected_addresses(&self) -> BTreeSet<IpAddr>;
     /// The route of a socket that is bound to `from`.

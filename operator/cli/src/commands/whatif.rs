@@ -1,4 +1,4 @@
-//! `kubectl pvecm whatif`: predicts which nodes keep quorum after a failure.
+//! `kubectl pvecm whatif`: predicts which nodes keep quorum after a failure, and which guests run again.
 //!
 //! This module loads corosync.conf from a cluster or a file and formats the result. `pvecm-core`
 //! makes the prediction.
@@ -9,10 +9,11 @@ use anyhow::{Context as _, ensure};
 use kube::ResourceExt as _;
 use pvecm_core::conf::Document;
 use pvecm_core::pve::ha::HaState;
+use pvecm_core::situation::guest_table::{GuestTable, named_guests};
 use pvecm_core::situation::observed::{Claim, HostView, ObservedCluster};
 use pvecm_core::whatif::{
-    Asked, Event, Faults, NoBaseline, Outcome, Part, SplitBrain, VoteModel, pairs,
-    quorate_partition, singles,
+    AffectedGuests, Asked, Event, Faults, GuestResult, NoBaseline, Outcome, Part, SplitBrain,
+    VoteModel, pairs, quorate_partition, singles,
 };
 use serde::Serialize;
 
@@ -83,6 +84,36 @@ pub struct FailureResult {
     pub verdict: String,
     #[serde(flatten)]
     pub outcome: Outcome,
+    /// The guests of the nodes that fail or are reset. A file says nothing about them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub guests: Vec<AffectedGuests>,
+}
+
+impl FailureResult {
+    /// The guests by their result, in one line. `None` if no guest is affected.
+    pub fn guests_summary(&self) -> Option<String> {
+        let mut results: BTreeMap<GuestResult, BTreeSet<u32>> = BTreeMap::new();
+        for row in &self.guests {
+            results.entry(row.result).or_default().extend(&row.guests);
+        }
+        let clause = |(result, guests): (GuestResult, BTreeSet<u32>)| match result {
+            GuestResult::Unknown => "some guests are unknown".to_owned(),
+            GuestResult::Down | GuestResult::Uncertain | GuestResult::Recovered => {
+                format!("{} {}", named_guests(&guests), result_word(result))
+            }
+        };
+        let clauses: Vec<String> = results.into_iter().map(clause).collect();
+        (!clauses.is_empty()).then(|| clauses.join("; "))
+    }
+}
+
+const fn result_word(result: GuestResult) -> &'static str {
+    match result {
+        GuestResult::Down => "down",
+        GuestResult::Uncertain => "uncertain",
+        GuestResult::Recovered => "recovered",
+        GuestResult::Unknown => "unknown",
+    }
 }
 
 /// The input of a prediction.
@@ -93,6 +124,8 @@ pub struct Cluster {
     /// The HA state of each node, where known.
     ha: BTreeMap<String, HaState>,
     faults: Faults,
+    /// `None` for a file.
+    guests: Option<GuestTable>,
     assumed: Vec<String>,
 }
 
@@ -113,7 +146,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
                 Err(error) if error.is::<NoBaseline>() => {
                     refuse!("{name}: {error}; see `kubectl pvecm status {name}`");
                 }
-                cluster => cluster?,
+                cluster => cluster?.with_guests(snapshot.guest_table()),
             }
         }
         Some(file) => Cluster::of_file(file.to_string(), file.cluster_config()?),
@@ -128,7 +161,7 @@ impl Cluster {
     /// Builds the input from a corosync.conf alone.
     pub fn of_file(name: String, text: String) -> Self {
         let assumed = vec!["all nodes run this file, are up and quorate".to_owned()];
-        Self { name, text, ha: BTreeMap::new(), faults: Faults::default(), assumed }
+        Self { name, text, ha: BTreeMap::new(), faults: Faults::default(), guests: None, assumed }
     }
 
     /// Builds the input from the hosts' reports. Fails if they disagree on corosync.conf.
@@ -155,7 +188,13 @@ impl Cluster {
         } else {
             "the current faults are not repaired first"
         };
-        Ok(Self { name: name.to_owned(), text, ha, faults, assumed: vec![assumed.to_owned()] })
+        let assumed = vec![assumed.to_owned()];
+        Ok(Self { name: name.to_owned(), text, ha, faults, guests: None, assumed })
+    }
+
+    /// Makes the prediction name the guests.
+    pub fn with_guests(self, guests: GuestTable) -> Self {
+        Self { guests: Some(guests), ..self }
     }
 }
 
@@ -167,7 +206,7 @@ fn answer(cluster: &Cluster, args: &Args) -> anyhow::Result<WhatIfOutput> {
 
 /// Predicts the failure in `asked`. If that is empty, predicts each single failure or each pair.
 pub fn predict(cluster: &Cluster, asked: &Asked, all_pairs: bool) -> anyhow::Result<WhatIfOutput> {
-    let Cluster { name, text, ha, faults, assumed } = cluster;
+    let Cluster { name, text, ha, faults, guests, assumed } = cluster;
     let model = VoteModel::of(&Document::parse(text.as_bytes()))?;
     let named = |(at, state): (&String, &HaState)| {
         let node = model.nodes().iter().find(|node| node.name == *at)?;
@@ -176,7 +215,9 @@ pub fn predict(cluster: &Cluster, asked: &Asked, all_pairs: bool) -> anyhow::Res
     let ha = ha.iter().filter_map(named).collect();
     let failure = |event: &Event| {
         let outcome = Outcome::of(&model, &faults.added_to(&model, event))?;
+        let table = guests.as_ref().filter(|_| !outcome.is_split_brain());
         anyhow::Ok(FailureResult {
+            guests: table.map(|it| outcome.affected_guests(it, &cluster.ha)).unwrap_or_default(),
             failure: event.called(&model).to_string(),
             survived: outcome.is_survived(),
             split_brain: outcome.is_split_brain(),
@@ -270,6 +311,7 @@ fn shown(answer: &WhatIfOutput) -> Text {
             &several.iter().map(row).collect::<Vec<_>>(),
         ),
     }
+    show_guests(&mut out, failures);
     if let Some(when) = split_brain_when {
         out.long_line(format!(
             "SPLIT BRAIN is possible: with {when}, two partitions keep quorum and start the same \
@@ -290,6 +332,27 @@ fn shown(answer: &WhatIfOutput) -> Text {
         out.long_line(format!("Assumed: {assumption}"));
     }
     out
+}
+
+/// The reasons are shown only for a single failure.
+fn show_guests(out: &mut Text, failures: &[FailureResult]) {
+    match failures {
+        [only] if only.guests.is_empty() => {}
+        [only] => {
+            let row = |it: &AffectedGuests| {
+                [it.node.clone(), result_word(it.result).to_owned(), it.message.clone()]
+            };
+            let rows: Vec<_> = only.guests.iter().map(row).collect();
+            out.wide_table(["NODE", "GUESTS", "WHY"], &rows);
+        }
+        several => {
+            for failure in several {
+                if let Some(summary) = failure.guests_summary() {
+                    out.long_line(format!("With {}: {summary}", failure.failure));
+                }
+            }
+        }
+    }
 }
 
 fn row(failure: &FailureResult) -> [String; 3] {
@@ -322,6 +385,11 @@ fn rows(part: &Part) -> Vec<[String; 5]> {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_core::health::HostHealth;
+    use pvecm_core::pve::guest_config::GuestConfig;
+    use pvecm_core::pve::guest_needs::{NodeGuests, Placement, PlacementFiles};
+    use pvecm_core::pve::references::ReferenceKind;
+
     use super::*;
     use crate::source::files;
 
@@ -354,6 +422,7 @@ mod tests {
             text,
             ha: BTreeMap::new(),
             faults: Faults::default(),
+            guests: None,
             assumed: Vec::new(),
         }
     }
@@ -430,6 +499,44 @@ mod tests {
         assert!(transcript(&cluster, "prod").contains("\nCurrent fault: n3 is offline\n"));
         let verdict = answer(&cluster, &args("prod --lose n1,n3")).unwrap().verdict;
         assert!(verdict.ends_with("(HA reset after about 60 s)"), "{verdict}");
+    }
+
+    /// n1 has the HA guests 100 and 101, of which 101 has a local disk, and the guests 102 and 103.
+    /// All but 103 run. The agent of n3 is too old to report its guests.
+    fn with_guests(ha: HaState) -> Cluster {
+        let resources = (ReferenceKind::HaResource, "vm: 100\n\nvm: 101\n".to_owned());
+        let files = PlacementFiles { references: [resources].into(), ..PlacementFiles::default() };
+        let mut guests = NodeGuests::default();
+        for (id, config) in [(100, ""), (101, "scsi0: local:101/a.raw"), (102, ""), (103, "")] {
+            Placement::new(&files).add(
+                &mut guests,
+                id,
+                false,
+                &GuestConfig::new(config.as_bytes()),
+            );
+        }
+        let mut health = BTreeMap::new();
+        for (node, guests) in [("n1", guests), ("n2", NodeGuests::default())] {
+            let mut reported = HostHealth::default();
+            reported.guests.get_or_insert_default().add(node, guests);
+            reported.running_guests = Some([100, 101, 102].into());
+            health.insert(node.parse().unwrap(), reported);
+        }
+        let mut observed = observed();
+        observed.hosts.values_mut().for_each(|host| host.ha = ha);
+        Cluster::of("prod", &observed).unwrap().with_guests(GuestTable::new(&observed, &health))
+    }
+
+    #[test]
+    fn a_live_answer_says_what_becomes_of_the_guests() {
+        let outputs = [
+            transcript(&with_guests(HaState::Active), "prod"),
+            transcript(&with_guests(HaState::Active), "prod --lose n1"),
+            transcript(&with_guests(HaState::Active), "prod --lose n2,n3"),
+            transcript(&with_guests(HaState::Disarmed), "prod --lose n1"),
+            transcript(&with_guests(HaState::Disarmed), "prod --partition n1/n2,n3"),
+        ];
+        insta::assert_snapshot!(outputs.concat());
     }
 
     /// The verdict on all single failures of a live cluster with one fault.

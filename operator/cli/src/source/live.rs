@@ -11,6 +11,7 @@ use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::ids::HostName;
 use pvecm_core::rollout::ManagedCluster;
+use pvecm_core::situation::guest_table::GuestTable;
 use pvecm_core::situation::observed::ObservedCluster;
 use pvecm_crds::condition::kind;
 use pvecm_crds::convert::{ClusterObjects, HostObject, WitnessObject};
@@ -220,6 +221,14 @@ impl ClusterSnapshot {
             status.health.as_ref()?.running_guests.clone()
         };
         self.hosts.iter().map(|(name, host)| (name.clone(), running(host))).collect()
+    }
+
+    /// The table of guests, from the current reports.
+    pub fn guest_table(&self) -> GuestTable {
+        let health = |(name, host): (&HostName, &PveHost)| {
+            Some((name.clone(), convert::host_health(host.status.as_ref()?)))
+        };
+        GuestTable::new(&self.observed(), &self.hosts.iter().filter_map(health).collect())
     }
 
     /// The planner's input.

@@ -165,11 +165,15 @@ impl GuestConfig {
         self.value("onboot") == Some("1")
     }
 
+    pub(crate) fn is_template(&self) -> bool {
+        self.value("template") == Some("1")
+    }
+
     fn own_lines(&self) -> impl Iterator<Item = &str> {
         self.0.lines().take_while(|line| !line.starts_with('['))
     }
 
-    fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn entries(&self) -> impl Iterator<Item = (&str, &str)> {
         let pairs = self.own_lines().filter_map(|line| line.split_once(':'));
         pairs.map(|(key, value)| (key, value.trim()))
     }

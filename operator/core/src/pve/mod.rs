@@ -5,6 +5,8 @@ pub mod guest_access;
 #[doc(hidden)]
 pub mod guest_config;
 pub mod guest_import;
+#[doc(hidden)]
+pub mod guest_needs;
 pub mod ha;
 #[doc(hidden)]
 pub mod history;

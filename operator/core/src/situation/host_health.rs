@@ -1,9 +1,10 @@
 //! What an agent reports for the health checks, beyond the planner's view of its host.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ids::{LinkNumber, NodeId};
 use crate::net::link_quality::{Large, LinkClass};
+use crate::pve::guest_needs::GuestReport;
 use crate::pve::history::IdleDatabase;
 use crate::pve::history::loss::{LostWrite, Removal};
 use crate::reason::code::Code;
@@ -52,6 +53,12 @@ pub struct HostHealth {
     /// The cluster of this host writes outside copies.
     #[doc(hidden)]
     pub has_outside_copy: bool,
+    /// The host's part of the table of guests, if it is known.
+    #[doc(hidden)]
+    pub guests: Option<GuestReport>,
+    /// The guests that run on the host, if that is known.
+    #[doc(hidden)]
+    pub running_guests: Option<BTreeSet<u32>>,
 }
 
 impl HostHealth {

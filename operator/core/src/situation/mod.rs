@@ -5,6 +5,8 @@ mod absence;
 pub mod catalog;
 pub mod desired;
 pub mod freshness;
+#[doc(hidden)]
+pub mod guest_table;
 pub mod host_faults;
 pub(crate) mod host_health;
 #[doc(hidden)]

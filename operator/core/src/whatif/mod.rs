@@ -17,6 +17,7 @@
 mod display;
 mod event;
 mod faults;
+mod guests;
 mod margin;
 mod outcome;
 mod partitions;
@@ -30,6 +31,8 @@ mod tests;
 
 pub use event::{Asked, Event, Misasked, Side, pairs, singles};
 pub use faults::{Faults, NoBaseline, quorate_partition};
+#[doc(hidden)]
+pub use guests::{AffectedGuests, GuestResult};
 pub use margin::{Margin, Standing};
 pub use outcome::{Member, Outcome, Part, SplitBrain};
 pub use qdevice::{Algorithm, Device, Preferred};

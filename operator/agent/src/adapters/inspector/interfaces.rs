@@ -1,6 +1,7 @@
 //! Reads an interface and what lies below it from /sys/class/net. Only /etc/network/interfaces
 //! shows what lies below Open vSwitch.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
@@ -8,7 +9,7 @@ use pvecm_core::health::host::{Bond, Interface};
 use pvecm_core::net::host_files::NetworkFiles;
 
 /// Proxmox VE names the ports of guests and of their firewalls like this.
-const GUEST_PORTS: [&str; 4] = ["tap", "veth", "fwpr", "fwln"];
+const GUEST_PORTS: [&str; 5] = ["tap", "veth", "fwpr", "fwln", "fwbr"];
 /// A VLAN on a bridge on a VLAN on a bond has five levels.
 const MOST_LEVELS: usize = 8;
 const IFF_UP: u32 = 1;
@@ -26,6 +27,19 @@ pub(super) fn read(root: &Path, files: &NetworkFiles, name: &str) -> Option<Inte
     // A guest's port gives a bridge carrier, although no card has any.
     interface.has_carrier = interface.cards.iter().any(|card| has_carrier(root, card));
     Some(interface)
+}
+
+/// The other ends of a container engine's veth pairs come and go, and are no bridges.
+pub(super) fn names(root: &Path) -> Option<BTreeSet<String>> {
+    let mut names = BTreeSet::new();
+    for entry in fs::read_dir(root).ok()? {
+        let name = entry.ok()?.file_name().to_string_lossy().into_owned();
+        let is_veth = || name.starts_with("veth") && !root.join(&name).join("bridge").is_dir();
+        if !is_of_guest(&name) && !is_veth() {
+            names.insert(name);
+        }
+    }
+    Some(names)
 }
 
 fn has_carrier(root: &Path, card: &str) -> bool {

@@ -64,6 +64,10 @@ impl Inspector for RealInspector {
         interfaces::read(Path::new("/sys/class/net"), &NetworkFiles::read(&files), name)
     }
 
+    fn interface_names(&self) -> Option<BTreeSet<String>> {
+        interfaces::names(Path::new("/sys/class/net"))
+    }
+
     fn rejected_addresses(&self) -> BTreeSet<IpAddr> {
         let addresses = netlink::addresses().unwrap_or_default();
         addresses.into_iter().filter(|it| it.is_rejected).map(|it| it.ip).collect()

@@ -6,6 +6,7 @@ mod database_versions;
 mod drift;
 mod exit_reason;
 mod far_ends;
+mod guest_table;
 mod guests;
 mod history;
 mod inspection;
@@ -43,6 +44,7 @@ use catalog::CatalogReader;
 use drift::DriftDebouncer;
 use exit_reason::ExitReasonSearch;
 use far_ends::FarEnds;
+use guest_table::GuestTableReader;
 use guests::GuestMonitor;
 use history::HistoryMonitor;
 use inspection::Inspections;
@@ -84,6 +86,7 @@ pub(crate) struct Monitors {
     maintenance: MaintenanceWork,
     history: HistoryMonitor,
     guests: GuestMonitor,
+    guest_table: GuestTableReader,
     trials: TrialMonitor,
     far_ends: FarEnds,
     boot: BootMonitor,
@@ -151,6 +154,7 @@ impl Monitors {
             self.copy.update(env, !in_stage && facts.has_current_files());
             if !in_stage {
                 self.rebuild.update(env, facts.inspection.are_guests_held);
+                self.guest_table.update(env, self.poller.stamp());
             }
             self.trials.update(env, &facts, &self.inspections);
             self.far_ends.update(env, self.trials.report());
@@ -240,6 +244,7 @@ impl Monitors {
                 .take(4096)
                 .collect()
         });
+        health.guest_table = self.guest_table.report().map(Into::into);
         let written = |(id, at): (&u32, &i64)| GuestWritten {
             id: (*id).into(),
             written_seconds: (*at).max(0),
@@ -286,7 +291,15 @@ impl Monitors {
             () = self.far_ends.ended() => {}
             () = self.boot.ended() => {}
             () = self.rehearsals.ended() => {}
+            () = self.guest_job_ended() => {}
+        }
+    }
+
+    async fn guest_job_ended(&self) {
+        tokio::select! {
+            biased;
             () = self.guests.ended() => {}
+            () = self.guest_table.ended() => {}
         }
     }
 

@@ -21,6 +21,7 @@ pub fn of_cluster(page: &Page, snapshot: &ClusterSnapshot, asked: &Asked) -> Mar
     let mut topology = Topology::of_cluster(&snapshot.cluster, &Mesh::of(snapshot));
     topology.nodes.retain(|node| node.id.is_some());
     let cluster = Cluster::of(&snapshot.cluster.name_any(), &snapshot.observed());
+    let cluster = cluster.map(|cluster| cluster.with_guests(snapshot.guest_table()));
     view(page, topology, asked, &cluster.and_then(|cluster| predict(&cluster, asked, false)))
 }
 
@@ -85,10 +86,12 @@ const fn state(failure: &FailureResult) -> State {
 }
 
 fn result(failure: &FailureResult) -> Markup {
+    let guests: Vec<_> = failure.guests.iter().map(|it| format!("{}.", it.message)).collect();
     html! {
         p { (state(failure).badge()) }
         p #result .lead { (plain(&failure.failure)) ": " (prose(&failure.verdict)) }
         @for part in &failure.outcome.parts { (partition(part, failure.outcome.parts.len() > 1)) }
+        @if !guests.is_empty() { div #guests { (bullets(&guests)) } }
     }
 }
 
@@ -127,7 +130,10 @@ fn singles(failures: &[FailureResult]) -> Markup {
             tr {
                 th scope="row" { (plain(&failure.failure)) }
                 td { (state(failure).inline()) }
-                td.summary { (prose(&failure.verdict)) }
+                td.summary {
+                    (prose(&failure.verdict))
+                    @if let Some(guests) = failure.guests_summary() { "; " (plain(&guests)) }
+                }
             }
         }
     };

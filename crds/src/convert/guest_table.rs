@@ -1,0 +1,61 @@
+//! Converts a host's part of the table of guests.
+
+use std::collections::BTreeSet;
+
+use pvecm_core::pve::guest_needs::{self as core, GuestReport, Need};
+
+use crate::host::{GuestNeed, HostGuestTable, NodeGuests};
+
+pub(super) fn ids_to_core(ids: &[i32]) -> BTreeSet<u32> {
+    ids.iter().filter_map(|id| u32::try_from(*id).ok()).collect()
+}
+
+fn ids_from_core(ids: &BTreeSet<u32>) -> Vec<i32> {
+    ids.iter().filter_map(|id| i32::try_from(*id).ok()).collect()
+}
+
+pub(super) fn guest_report(table: &HostGuestTable) -> GuestReport {
+    let need = |GuestNeed { kind, name, nodes, guests }: &GuestNeed| {
+        let need = Need { kind: (*kind).into(), name: name.clone(), nodes: nodes.clone() };
+        (need, ids_to_core(guests))
+    };
+    let node = |node: &NodeGuests| {
+        let guests = core::NodeGuests {
+            guests: ids_to_core(&node.guests),
+            containers: ids_to_core(&node.containers),
+            started_at_boot: ids_to_core(&node.started_at_boot),
+            started_by_ha: ids_to_core(&node.started_by_ha),
+            needs: node.needs.iter().map(need).collect(),
+        };
+        (node.name.clone(), guests)
+    };
+    GuestReport {
+        interfaces: table.interfaces.clone().map(BTreeSet::from_iter),
+        nodes: table.nodes.iter().map(node).collect(),
+    }
+}
+
+impl From<&GuestReport> for HostGuestTable {
+    fn from(report: &GuestReport) -> Self {
+        let need = |(need, guests): (&Need, &BTreeSet<u32>)| GuestNeed {
+            kind: need.kind.into(),
+            name: need.name.clone(),
+            nodes: need.nodes.clone(),
+            guests: ids_from_core(guests),
+        };
+        let node = |(name, node): (&String, &core::NodeGuests)| NodeGuests {
+            name: name.clone(),
+            guests: ids_from_core(&node.guests),
+            containers: ids_from_core(&node.containers),
+            started_at_boot: ids_from_core(&node.started_at_boot),
+            started_by_ha: ids_from_core(&node.started_by_ha),
+            needs: node.needs.iter().map(need).collect(),
+        };
+        // A part of the list would make the other bridges look missing.
+        let interfaces = report.interfaces.clone().filter(|names| names.len() <= 1024);
+        Self {
+            interfaces: interfaces.map(Vec::from_iter),
+            nodes: report.nodes.iter().map(node).collect(),
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! A host's part of the table of guests.
+
+use kube::KubeSchema;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// What guests need from the node on which they start.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct HostGuestTable {
+    /// This host's network interfaces, without those of guests. Absent if they are unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1024), inner(length(max = 15)))]
+    pub interfaces: Option<Vec<String>>,
+    /// This node and the nodes that it misses, with at most 4096 guests together.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub nodes: Vec<NodeGuests>,
+}
+
+/// The guests of one node, without its templates.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct NodeGuests {
+    /// The node's name.
+    #[schemars(length(max = 64))]
+    pub name: String,
+    /// The IDs of its guests.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub guests: Vec<i32>,
+    /// Those that are containers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub containers: Vec<i32>,
+    /// Those that have `onboot` and that HA does not manage.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub started_at_boot: Vec<i32>,
+    /// Those that HA keeps running.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub started_by_ha: Vec<i32>,
+    /// What limits the nodes on which they start.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub needs: Vec<GuestNeed>,
+}
+
+/// Something that limits the nodes on which guests start.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct GuestNeed {
+    /// `Lock`: a lock that no task holds. `StrictRule`, `PreferenceRule` and `SeparationRule`: a rule
+    /// of HA. `Storage` and `Mapping`: one that only `nodes` have. `LocalDisk`: a local storage, with
+    /// replicas on `nodes`. `Bridge`. `LocalResource`: a device or a file of the node. `Unknown`: any
+    /// need that is not listed.
+    pub kind: GuestNeedKind,
+    /// Its name.
+    #[schemars(length(max = 256))]
+    pub name: String,
+    /// The nodes that meet it. In a rule, a colon and a priority may follow the name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 72)))]
+    pub nodes: Vec<String>,
+    /// The guests that have it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub guests: Vec<i32>,
+}
+
+/// The kinds of needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub enum GuestNeedKind {
+    /// Any need that is not listed.
+    Unknown,
+    /// A lock that no task holds.
+    Lock,
+    /// A strict node affinity rule, or a restricted HA group.
+    StrictRule,
+    /// Such a rule or group that only prefers its nodes.
+    PreferenceRule,
+    /// A negative resource affinity rule.
+    SeparationRule,
+    /// A storage that only some nodes have.
+    Storage,
+    /// A disk on a local storage.
+    LocalDisk,
+    /// A resource mapping.
+    Mapping,
+    /// A bridge.
+    Bridge,
+    /// A device or a file of the guest's node.
+    LocalResource,
+}

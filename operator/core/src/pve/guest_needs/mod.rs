@@ -1,0 +1,9 @@
+//! What guests need from the node on which they start. An agent reads that from /etc/pve, and the
+//! table of guests compares it with the nodes.
+
+mod config;
+mod placement;
+mod report;
+
+pub use placement::{Placement, PlacementFiles};
+pub use report::{GuestReport, Need, NeedKind, NodeGuests};

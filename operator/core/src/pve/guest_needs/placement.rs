@@ -1,0 +1,194 @@
+//! The cluster's files that decide where a guest starts: storages, replication, mappings and HA.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::config::{Use, uses};
+use super::report::{Need, NeedKind, NodeGuests};
+use crate::pve::guest_config::{GuestConfig, option};
+use crate::pve::node_settings::SettingKind;
+use crate::pve::references::ReferenceKind;
+use crate::pve::sections::{Section, sections};
+
+/// Proxmox VE has this storage even if storage.cfg lacks it.
+const DEFAULT_STORAGE: &str = "dir: local\n";
+/// A hibernated guest and a mounted container have their locks without a task.
+const LASTING_LOCKS: [&str; 2] = ["suspended", "mounted"];
+
+/// The contents of the files. A missing one is empty.
+#[derive(Debug, Default)]
+pub struct PlacementFiles {
+    /// The files of [`ReferenceKind::ALL`].
+    pub references: BTreeMap<ReferenceKind, String>,
+    /// The files of [`Self::MAPPINGS`].
+    pub mappings: BTreeMap<SettingKind, String>,
+}
+
+impl PlacementFiles {
+    /// The kinds of resource mappings.
+    pub const MAPPINGS: [SettingKind; 3] =
+        [SettingKind::PciMapping, SettingKind::UsbMapping, SettingKind::DirectoryMapping];
+
+    fn sections(&self, kind: ReferenceKind) -> impl Iterator<Item = Section<'_>> {
+        sections(self.references.get(&kind).map_or("", String::as_str))
+    }
+}
+
+/// Those files, parsed.
+#[derive(Debug)]
+pub struct Placement<'a> {
+    files: &'a PlacementFiles,
+    storages: BTreeMap<&'a str, Section<'a>>,
+    resources: BTreeMap<u32, Section<'a>>,
+    /// Both ends of each guest's replication jobs.
+    replicas: BTreeMap<u32, BTreeSet<&'a str>>,
+    rules: Vec<(Need, BTreeSet<u32>)>,
+}
+
+impl<'a> Placement<'a> {
+    /// Parses the files.
+    #[must_use]
+    pub fn new(files: &'a PlacementFiles) -> Self {
+        let storages = sections(DEFAULT_STORAGE).chain(files.sections(ReferenceKind::Storage));
+        let resources = files.sections(ReferenceKind::HaResource);
+        let resources = resources.filter(|it| it.value("state") != Some("ignored"));
+        let resources = resources.filter_map(|it| Some((it.name.parse().ok()?, it))).collect();
+        let mut rules = rules(files);
+        rules.extend(groups(files, &resources));
+        Self {
+            files,
+            storages: storages.map(|section| (section.name, section)).collect(),
+            resources,
+            replicas: replicas(files),
+            rules,
+        }
+    }
+
+    /// Adds a guest to those of its node, with any lock that a task takes.
+    pub fn add(&self, guests: &mut NodeGuests, id: u32, is_container: bool, config: &GuestConfig) {
+        if config.is_template() {
+            return;
+        }
+        guests.guests.insert(id);
+        guests.containers.extend(is_container.then_some(id));
+        match self.resources.get(&id).map(|it| it.value("state").unwrap_or("started")) {
+            Some("started" | "enabled") => _ = guests.started_by_ha.insert(id),
+            None if config.starts_at_boot() => _ = guests.started_at_boot.insert(id),
+            Some(_) | None => {}
+        }
+        if let Some(lock) = config.lock().filter(|lock| !LASTING_LOCKS.contains(lock)) {
+            guests.add_need(Need::new(NeedKind::Lock, lock), id);
+        }
+        if guests.started_by_ha.contains(&id) {
+            for (rule, _) in self.rules.iter().filter(|(_, members)| members.contains(&id)) {
+                guests.add_need(rule.clone(), id);
+            }
+        }
+        for need in uses(config).into_iter().flat_map(|used| self.needs(id, used)).flatten() {
+            guests.add_need(need, id);
+        }
+    }
+
+    fn needs(&self, id: u32, used: Use<'_>) -> [Option<Need>; 2] {
+        match used {
+            Use::Disk { storage, may_replicate } => {
+                [self.storage(storage), self.local_disk(id, storage, may_replicate)]
+            }
+            Use::File { storage, volume } => {
+                let file = self.local(storage).map(|_| Need::new(NeedKind::LocalResource, volume));
+                [self.storage(storage), file]
+            }
+            Use::Generated { storage } => [self.storage(storage), None],
+            Use::Host(name) => [Some(Need::new(NeedKind::LocalResource, name)), None],
+            Use::Mapping(kind, name) => [Some(self.mapping(kind, name)), None],
+            Use::Bridge(name) => [Some(Need::new(NeedKind::Bridge, name)), None],
+        }
+    }
+
+    /// `None` if every node has the storage.
+    fn storage(&self, name: &str) -> Option<Need> {
+        let need = Need::new(NeedKind::Storage, name);
+        let Some(section) = self.storages.get(name).filter(|it| !it.flag("disable")) else {
+            return Some(need);
+        };
+        // Proxmox VE ignores a list of nodes for its default storage.
+        let nodes = section.nodes();
+        (!nodes.is_empty() && name != "local").then(|| need.on(nodes))
+    }
+
+    fn local(&self, storage: &str) -> Option<&Section<'a>> {
+        self.storages.get(storage).filter(|section| !section.is_shared())
+    }
+
+    fn local_disk(&self, id: u32, storage: &str, may_replicate: bool) -> Option<Need> {
+        let kind = self.local(storage)?.kind;
+        let is_replicated = may_replicate && ["zfspool", "btrfs"].contains(&kind);
+        let replicas = self.replicas.get(&id).filter(|_| is_replicated);
+        Some(Need::new(NeedKind::LocalDisk, storage).on(replicas.into_iter().flatten().copied()))
+    }
+
+    /// A mapping's section has no type, so its first line is only its name.
+    fn mapping(&self, kind: SettingKind, name: &str) -> Need {
+        let text = self.files.mappings.get(&kind).map_or("", String::as_str);
+        let section = text.lines().skip_while(|line| line.trim_end() != name).skip(1);
+        let lines = section.take_while(|line| line.starts_with(char::is_whitespace));
+        let nodes = lines.filter_map(|line| option(line.trim().strip_prefix("map ")?, "node"));
+        Need::new(NeedKind::Mapping, name).on(nodes.collect::<BTreeSet<_>>())
+    }
+}
+
+/// A job changes its direction when its guest moves to the target, so either end may have the replica.
+fn replicas(files: &PlacementFiles) -> BTreeMap<u32, BTreeSet<&str>> {
+    let mut replicas: BTreeMap<u32, BTreeSet<&str>> = BTreeMap::new();
+    let jobs = files.sections(ReferenceKind::ReplicationJob);
+    for job in jobs.filter(|job| !job.flag("disable") && job.value("remove_job").is_none()) {
+        let Some(Ok(id)) = job.name.split('-').next().map(str::parse) else { continue };
+        let ends = ["source", "target"].into_iter().filter_map(|key| job.value(key));
+        replicas.entry(id).or_default().extend(ends);
+    }
+    replicas
+}
+
+/// The enabled rules with their guests. HA applies a guest's rules to all that are kept together with it.
+fn rules(files: &PlacementFiles) -> Vec<(Need, BTreeSet<u32>)> {
+    let mut rules = Vec::new();
+    let mut together = Vec::new();
+    for rule in files.sections(ReferenceKind::HaRule).filter(|rule| !rule.flag("disable")) {
+        let resources = rule.value("resources").unwrap_or_default().split([',', ';', ' ']);
+        let members: BTreeSet<u32> =
+            resources.filter_map(|it| it.rsplit(':').next()?.parse().ok()).collect();
+        match (rule.kind, rule.value("affinity")) {
+            ("node-affinity", _) => rules.push((node_rule(&rule, "strict"), members)),
+            ("resource-affinity", Some("positive")) => together.push(members),
+            ("resource-affinity", Some("negative")) => {
+                rules.push((Need::new(NeedKind::SeparationRule, rule.name), members));
+            }
+            _ => rules.push((Need::new(NeedKind::Unknown, ""), members)),
+        }
+    }
+    for (_, members) in &mut rules {
+        while let Some(more) =
+            together.iter().find(|it| !it.is_disjoint(members) && !it.is_subset(members))
+        {
+            members.extend(more);
+        }
+    }
+    rules
+}
+
+/// The groups of Proxmox VE 8, with their guests.
+fn groups(
+    files: &PlacementFiles,
+    resources: &BTreeMap<u32, Section<'_>>,
+) -> Vec<(Need, BTreeSet<u32>)> {
+    let with_members = |group: Section<'_>| {
+        let members = resources.iter().filter(|(_, it)| it.value("group") == Some(group.name));
+        (node_rule(&group, "restricted"), members.map(|(id, _)| *id).collect())
+    };
+    files.sections(ReferenceKind::HaGroup).map(with_members).collect()
+}
+
+fn node_rule(section: &Section<'_>, strict_key: &str) -> Need {
+    let is_strict = section.flag(strict_key);
+    let kind = if is_strict { NeedKind::StrictRule } else { NeedKind::PreferenceRule };
+    Need::new(kind, section.name).on(section.nodes())
+}

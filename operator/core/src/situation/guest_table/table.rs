@@ -1,0 +1,167 @@
+//! Combines the agents' reports of their guests.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crate::ids::HostName;
+use crate::pve::guest_needs::{Need, NeedKind, NodeGuests};
+use crate::situation::freshness::Freshness;
+use crate::situation::host_health::HostHealth;
+use crate::situation::observed::ObservedCluster;
+
+/// The guests of a cluster, from the current reports.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct GuestTable {
+    nodes: BTreeMap<String, NodeGuests>,
+    interfaces: BTreeMap<String, BTreeSet<String>>,
+    running: BTreeMap<String, BTreeSet<u32>>,
+}
+
+/// One row of the table.
+#[derive(Debug, Clone, Copy)]
+pub struct Guest<'a> {
+    /// Its ID.
+    pub id: u32,
+    /// The node that has its configuration.
+    pub node: &'a str,
+    pub(super) table: &'a GuestTable,
+    siblings: &'a NodeGuests,
+}
+
+/// Why a node cannot start a guest, or may be unable to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Hindrance<'a> {
+    /// The need that the node does not meet.
+    pub need: &'a Need,
+    /// That node.
+    pub node: &'a str,
+    /// False if the table does not know whether the node meets it.
+    pub is_certain: bool,
+}
+
+impl GuestTable {
+    /// A node's own report counts first. Without one, a quorate node knows more than another.
+    #[must_use]
+    pub fn new(observed: &ObservedCluster, health: &BTreeMap<HostName, HostHealth>) -> Self {
+        let mut current = Vec::new();
+        for (name, view) in &observed.hosts {
+            let is_current = observed.freshness(view) == Freshness::Current;
+            current.extend(health.get(name).filter(|_| is_current).map(|it| (view, it)));
+        }
+        current.sort_by_key(|(view, _)| !view.quorate);
+        let mut table = Self::default();
+        for (view, health) in current {
+            let own = &view.hostname;
+            table.running.extend(health.running_guests.clone().map(|it| (own.clone(), it)));
+            let Some(report) = &health.guests else { continue };
+            table.interfaces.extend(report.interfaces.clone().map(|it| (own.clone(), it)));
+            for (node, guests) in &report.nodes {
+                // A node without quorum may still list guests that HA has taken from it.
+                if node == own && view.quorate || !table.nodes.contains_key(node) {
+                    table.nodes.insert(node.clone(), guests.clone());
+                }
+            }
+        }
+        table
+    }
+
+    /// The guests of a node, by ID. `None` if they are unknown, as with an older agent.
+    #[must_use]
+    pub fn guests_of(&self, node: &str) -> Option<Vec<Guest<'_>>> {
+        let (node, siblings) = self.nodes.get_key_value(node)?;
+        let row = |id: &u32| Guest { id: *id, node, table: self, siblings };
+        Some(siblings.guests.iter().map(row).collect())
+    }
+
+    /// The nodes that have a guest with this need.
+    pub(super) fn nodes_with<'a>(&'a self, need: &'a Need) -> impl Iterator<Item = &'a str> {
+        let nodes = self.nodes.iter().filter(|(_, guests)| guests.needs.contains_key(need));
+        nodes.map(|(node, _)| node.as_str())
+    }
+}
+
+impl<'a> Guest<'a> {
+    /// `None` if its node has no current report.
+    #[must_use]
+    pub fn is_running(&self) -> Option<bool> {
+        Some(self.table.running.get(self.node)?.contains(&self.id))
+    }
+
+    /// Whether its node starts it at boot. HA starts its own guests, whatever their `onboot`.
+    #[must_use]
+    pub fn is_started_at_boot(&self) -> bool {
+        self.siblings.started_at_boot.contains(&self.id)
+    }
+
+    /// Whether HA keeps it running.
+    #[must_use]
+    pub fn is_started_by_ha(&self) -> bool {
+        self.siblings.started_by_ha.contains(&self.id)
+    }
+
+    /// `qm` or `pct`.
+    #[must_use]
+    pub fn program(&self) -> &'static str {
+        if self.siblings.containers.contains(&self.id) { "pct" } else { "qm" }
+    }
+
+    pub(super) fn needs(&self) -> impl Iterator<Item = &'a Need> + use<'a> {
+        let id = self.id;
+        let needs = self.siblings.needs.iter();
+        needs.filter(move |(_, guests)| guests.contains(&id)).map(|(need, _)| need)
+    }
+
+    /// What keeps a node from starting it, apart from HA's rules. A certain hindrance comes first.
+    #[must_use]
+    pub fn hindrance_on(&self, node: &'a str) -> Option<Hindrance<'a>> {
+        let unmet = self.needs().filter_map(|need| {
+            let is_met = self.is_met(need, node);
+            (is_met != Some(true)).then_some(Hindrance { need, node, is_certain: is_met.is_some() })
+        });
+        unmet.min_by_key(|hindrance| !hindrance.is_certain)
+    }
+
+    /// `None` if that is unknown.
+    fn is_met(&self, need: &Need, node: &str) -> Option<bool> {
+        let is_own = node == self.node;
+        let is_listed = need.priority(node).is_some();
+        match need.kind {
+            NeedKind::Unknown => None,
+            // HA removes the lock of a guest that it recovers.
+            NeedKind::Lock => Some(!is_own),
+            NeedKind::StrictRule | NeedKind::PreferenceRule | NeedKind::SeparationRule => {
+                Some(true)
+            }
+            NeedKind::Storage | NeedKind::Mapping => Some(is_listed),
+            NeedKind::LocalDisk => Some(is_own || is_listed),
+            NeedKind::Bridge => Some(self.table.interfaces.get(node)?.contains(&need.name)),
+            NeedKind::LocalResource => is_own.then_some(true),
+        }
+    }
+}
+
+/// A clause that fits one guest or several.
+impl fmt::Display for Hindrance<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { need: Need { kind, name, nodes }, node, is_certain } = self;
+        let lacks = if *is_certain { "lacks" } else { "may lack" };
+        match kind {
+            NeedKind::Unknown => write!(f, "the agent has not reported every need"),
+            NeedKind::Lock => write!(f, "no task holds the lock `{name}`"),
+            NeedKind::StrictRule | NeedKind::PreferenceRule => {
+                write!(f, "the HA rule {name} allows only {}", nodes.join(", "))
+            }
+            NeedKind::SeparationRule => {
+                write!(f, "the HA rule {name} keeps guests apart, and too few nodes are free")
+            }
+            NeedKind::Storage => write!(f, "the storage {name} is not enabled on {node}"),
+            NeedKind::LocalDisk if nodes.is_empty() => {
+                write!(f, "a disk is on the local storage {name}")
+            }
+            NeedKind::LocalDisk => write!(f, "{node} has no replica of a disk on {name}"),
+            NeedKind::Mapping => write!(f, "{node} lacks the resource mapping {name}"),
+            NeedKind::Bridge => write!(f, "{node} {lacks} the bridge {name}"),
+            NeedKind::LocalResource => write!(f, "{node} {lacks} {name}"),
+        }
+    }
+}
