@@ -1,27 +1,24 @@
 # A tag creates a release with the files that `cargo xtask release` writes. It needs no settings.
+# A manual run does everything but publish, and keeps the files as the artifact `release`.
 name: release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 permissions:
   contents: read
 defaults:
   run: {shell: bash}
 jobs:
   advisories:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
-    container: debian:bookworm
-    steps:
-    - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
-    - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
-      with:
-        persist-credentials: false
-    - uses: ./.github/actions/setup
-    - run: cargo xtask advisories
-  # The platforms that the job `build` has no compiler for.
+    uses: ./.github/workflows/advisories.yaml
+  test:
+    uses: ./.github/workflows/ci.yaml
+  # The platforms that the job `build` has no compiler for. The release lacks an archive that fails here.
   plugin:
+    continue-on-error: true
     strategy:
+      fail-fast: false
       matrix:
         include:
         - {runner: ubuntu-24.04-arm, target: aarch64-unknown-linux-musl}
@@ -47,7 +44,7 @@ jobs:
         path: target/plugin
         if-no-files-found: error
   build:
-    needs: [advisories, plugin]
+    needs: [advisories, test, plugin]
     runs-on: ubuntu-24.04
     # The server's package compiles Kubernetes and etcd.
     timeout-minutes: 180
@@ -65,7 +62,9 @@ jobs:
         pattern: plugin-*
         path: target/plugin
         merge-multiple: true
-    - run: cargo xtask release --repository "$GITHUB_REPOSITORY" --tag "$GITHUB_REF_NAME" --plugins target/plugin
+    - run: cargo xtask release --repository "$GITHUB_REPOSITORY" ${TAG:+--tag "$TAG"} --plugins target/plugin
+      env:
+        TAG: ${{ github.event_name == 'push' && github.ref_name || '' }}
     - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
       with:
         name: release
@@ -74,6 +73,7 @@ jobs:
   # The only job that may write. It runs no code of the repository or its dependencies.
   publish:
     needs: build
+    if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:
@@ -86,6 +86,11 @@ jobs:
       with:
         name: release
     - run: sha256sum --check SHA256SUMS
+    - name: Create the release as a draft, unless an earlier attempt has done that
+      run: |
+        gh release view "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" > /dev/null ||
+          gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag --generate-notes
+        gh release upload "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --clobber ./*
     - name: Push the image to the name in install.yaml, and the chart beside it
       run: |
         image=$(sed -n 's/^ *image: //p' install.yaml)
@@ -94,4 +99,4 @@ jobs:
         skopeo copy --preserve-digests "oci-archive:$(echo pvecm-operator_*.tar)" "docker://$image"
         helm registry login "$registry" --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
         helm push pvecm-operator-*.tgz "oci://${image%/*}/charts"
-    - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes ./*
+    - run: gh release edit "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft=false

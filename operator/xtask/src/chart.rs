@@ -57,7 +57,8 @@ pub fn copy_crds() -> Result<()> {
     Ok(())
 }
 
-fn generated_crds() -> Result<BTreeMap<OsString, String>> {
+/// The text of each CRD, by the name of its file.
+pub fn generated_crds() -> Result<BTreeMap<OsString, String>> {
     let mut files = files_in(&cargo::root().join("crds/yaml"))?;
     files.remove(OsStr::new("kustomization.yaml"));
     Ok(files)

@@ -27,8 +27,8 @@ const READ_SOURCES: &str = "package(xtask) | test(~docs_test::) | test(~render::
 /// The number of random cases for each property. `cargo xtask test` runs hundreds.
 const PROPERTY_CASES: &str = "16";
 
-/// The tests that render the chart, and so need helm.
-const CHART_TESTS: &str = "test(~chart::helm_tests::)";
+/// The tests that need helm or another of the lab's tools.
+const CHART_TESTS: &str = "test(~chart::helm_tests::) | test(~release::schemas::)";
 
 /// Allows a test to report itself as skipped. Without it, a missing prerequisite fails the test.
 pub const MAY_SKIP: &str = "PVECM_SKIP_MISSING";

@@ -47,6 +47,8 @@ const FOR_RUNNING: &[&str] = &[
     "sqlite3",
     // Argo CD's health checks are Lua 5.1.
     "lua5.1",
+    // It judges the JSON schemas of a release.
+    "python3-jsonschema",
 ];
 
 /// The browser of the web page's scenarios, and the font of its screenshots.

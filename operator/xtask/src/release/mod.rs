@@ -4,6 +4,7 @@ mod apt;
 mod chart;
 pub mod plugin;
 mod repository;
+mod schemas;
 
 use std::fs;
 use std::path::{self, Path, PathBuf};
@@ -55,8 +56,11 @@ pub fn write(args: &Args) -> Result<PathBuf> {
 
     // These parts take seconds, so their errors come before the long builds.
     if let Some(plugins) = &args.plugins {
-        plugin::copy_other_platforms(plugins, &cargo::host()?, &directory)?;
+        for warning in plugin::copy_other_platforms(plugins, &cargo::host()?, &directory)? {
+            eprintln!("Warning: {warning}");
+        }
     }
+    schemas::write(&directory)?;
     let image_name = args.repository.image();
     step("packing the chart", || chart::write(&image_name, &directory))?;
 
@@ -129,6 +133,25 @@ mod tests {
             let error = check_tag(wrong).unwrap_err().to_string();
             assert!(error.ends_with(&format!("push the tag v{VERSION}")), "{error}");
         }
+    }
+
+    fn workflow(name: &str) -> serde_json::Value {
+        let path = cargo::root().join(format!(".github/workflows/{name}.yaml"));
+        serde_yaml::from_str(&fs::read_to_string(path).unwrap()).unwrap()
+    }
+
+    #[test]
+    fn the_workflow_can_be_tried_and_publishes_only_what_has_passed() {
+        let release = workflow("release");
+        let jobs = &release["jobs"];
+        assert!(release["on"].get("workflow_dispatch").is_some());
+        assert_eq!(jobs["publish"]["if"], "github.event_name == 'push'");
+        assert_eq!(jobs["build"]["needs"], serde_json::json!(["advisories", "test", "plugin"]));
+        assert_eq!(jobs["plugin"]["continue-on-error"], true);
+        assert!(workflow("advisories")["on"]["schedule"].is_array());
+        let steps = jobs["publish"]["steps"].to_string();
+        let order = ["gh release create", "skopeo copy", "--draft=false"];
+        assert!(order.map(|words| steps.find(words).unwrap()).is_sorted(), "{steps}");
     }
 
     #[test]

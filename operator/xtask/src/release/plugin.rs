@@ -110,15 +110,22 @@ fn pack(binary: &Path, notices: &Notices, platform: Platform, directory: &Path) 
     remove(&staging)
 }
 
-/// Copies the archives of all platforms but that of the target triple `host`.
-pub(super) fn copy_other_platforms(from: &Path, host: &str, to: &Path) -> Result<()> {
+/// Copies the archives of all platforms but that of the target triple `host`. Returns a warning for
+/// each that is missing, because a failed build for one platform must not hold back the others.
+pub(super) fn copy_other_platforms(from: &Path, host: &str, to: &Path) -> Result<Vec<String>> {
     let own = Platform::of_target(host)?;
+    let mut warnings = Vec::new();
     for platform in PLATFORMS.into_iter().filter(|platform| *platform != own) {
         let name = platform.archive();
-        let hint = || format!("build {name} with `cargo xtask plugin {}`", platform.target);
-        copy(&from.join(&name), &to.join(&name)).with_context(hint)?;
+        if from.join(&name).exists() {
+            copy(&from.join(&name), &to.join(&name))?;
+        } else {
+            let target = platform.target;
+            warnings
+                .push(format!("the release lacks {name}; `cargo xtask plugin {target}` builds it"));
+        }
     }
-    Ok(())
+    Ok(warnings)
 }
 
 /// Writes the manifest for the archives in the directory.
@@ -198,12 +205,14 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_archive_is_named_with_the_command_that_builds_it() {
+    fn a_missing_archive_is_left_out_and_named_with_the_command_that_builds_it() {
         let others = tempfile::tempdir().unwrap();
         let release = tempfile::tempdir().unwrap();
         pack_for(&PLATFORMS[1..3], others.path());
-        let error = copy_other_platforms(others.path(), HOST, release.path()).unwrap_err();
-        assert!(error.to_string().contains("`cargo xtask plugin aarch64-apple-darwin`"), "{error}");
+        let warnings = copy_other_platforms(others.path(), HOST, release.path()).unwrap();
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].contains("`cargo xtask plugin aarch64-apple-darwin`"), "{warnings:?}");
+        assert_eq!(fs::read_dir(&release).unwrap().count(), 2);
     }
 
     #[test]
