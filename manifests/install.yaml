@@ -4294,6 +4294,74 @@ spec:
                     - ReturnToHa
                     nullable: true
                     type: string
+                  memory:
+                    description: What the agent is to keep for a later `PveCluster`.
+                      If this is absent, it keeps what it has.
+                    nullable: true
+                    properties:
+                      changedSettings:
+                        description: The cluster's `status.changedSettings`.
+                        items:
+                          description: A setting that the spec has changed.
+                          properties:
+                            before:
+                              description: Its value before the first change. Absent
+                                if it was not set.
+                              maxLength: 512
+                              nullable: true
+                              type: string
+                            field:
+                              description: Its path, such as `spec.links[1].priority`.
+                              maxLength: 128
+                              minLength: 1
+                              type: string
+                          required:
+                          - field
+                          type: object
+                        maxItems: 1024
+                        type: array
+                      clusterName:
+                        description: Name of the cluster in corosync.
+                        maxLength: 253
+                        type: string
+                      hold:
+                        description: 'Why the next change needs approval: an earlier
+                          `PveCluster` has held changes back.'
+                        maxLength: 1024
+                        nullable: true
+                        type: string
+                      maintenance:
+                        description: The node in maintenance.
+                        maxLength: 63
+                        nullable: true
+                        type: string
+                      paused:
+                        description: The cluster's `spec.rollout.paused`.
+                        type: boolean
+                      pausedHosts:
+                        description: The hosts that have `spec.paused`.
+                        items:
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        maxItems: 128
+                        type: array
+                      revision:
+                        description: Grows with each update, also from one `PveCluster`
+                          to the next. A host that was off has a lower one.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      uid:
+                        description: '`metadata.uid` of the `PveCluster`.'
+                        maxLength: 64
+                        type: string
+                    required:
+                    - clusterName
+                    - revision
+                    - uid
+                    type: object
                   missedRollback:
                     description: Other hosts have rolled back the stage that this
                       host still works on. A joining host learns that here if the
@@ -6436,6 +6504,75 @@ spec:
                 - ringId
                 type: object
                 x-kubernetes-map-type: atomic
+              memory:
+                description: The last `cluster.memory` that the agent has stored.
+                  It outlasts this object.
+                nullable: true
+                properties:
+                  changedSettings:
+                    description: The cluster's `status.changedSettings`.
+                    items:
+                      description: A setting that the spec has changed.
+                      properties:
+                        before:
+                          description: Its value before the first change. Absent if
+                            it was not set.
+                          maxLength: 512
+                          nullable: true
+                          type: string
+                        field:
+                          description: Its path, such as `spec.links[1].priority`.
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                      required:
+                      - field
+                      type: object
+                    maxItems: 1024
+                    type: array
+                  clusterName:
+                    description: Name of the cluster in corosync.
+                    maxLength: 253
+                    type: string
+                  hold:
+                    description: 'Why the next change needs approval: an earlier `PveCluster`
+                      has held changes back.'
+                    maxLength: 1024
+                    nullable: true
+                    type: string
+                  maintenance:
+                    description: The node in maintenance.
+                    maxLength: 63
+                    nullable: true
+                    type: string
+                  paused:
+                    description: The cluster's `spec.rollout.paused`.
+                    type: boolean
+                  pausedHosts:
+                    description: The hosts that have `spec.paused`.
+                    items:
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    maxItems: 128
+                    type: array
+                  revision:
+                    description: Grows with each update, also from one `PveCluster`
+                      to the next. A host that was off has a lower one.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  uid:
+                    description: '`metadata.uid` of the `PveCluster`.'
+                    maxLength: 64
+                    type: string
+                required:
+                - clusterName
+                - revision
+                - uid
+                type: object
+                x-kubernetes-map-type: atomic
               missing:
                 description: Members that are offline as seen from this machine, if
                   it has quorum. Their own status may be outdated.
@@ -7282,6 +7419,83 @@ metadata:
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/version: 0.3.0
+  name: pvecm-operator-enroller
+rules:
+- apiGroups:
+  - pvecm.io
+  resources:
+  - pvehosts
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+- apiGroups:
+  - pvecm.io
+  resources:
+  - pvehosts/status
+  verbs:
+  - get
+  - patch
+- apiGroups:
+  - pvecm.io
+  resources:
+  - pveclusters
+  - pvechanges
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - coordination.k8s.io
+  resources:
+  - leases
+  verbs:
+  - get
+  - create
+  - patch
+- apiGroups:
+  - ""
+  resources:
+  - serviceaccounts
+  - secrets
+  verbs:
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - ""
+  resources:
+  - serviceaccounts/token
+  verbs:
+  - create
+- apiGroups:
+  - ""
+  resourceNames:
+  - kube-root-ca.crt
+  resources:
+  - configmaps
+  verbs:
+  - get
+- apiGroups:
+  - rbac.authorization.k8s.io
+  resources:
+  - roles
+  - rolebindings
+  verbs:
+  - get
+  - create
+  - patch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/managed-by: kustomize
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/version: 0.3.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -7431,6 +7645,8 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+      nodeSelector:
+        kubernetes.io/arch: amd64
       securityContext:
         runAsGroup: 65532
         runAsNonRoot: true

@@ -3,6 +3,9 @@
 enabled: true
 # Name of the Deployment, and prefix of the other objects' names. Defaults to the release name.
 fullnameOverride: ""
+# A suffix for the release name in that default. The label `app.kubernetes.io/name` stays, because
+# the plugin finds the operator by it.
+nameOverride: ""
 # Labels for every object and pod, in addition to those in `global.commonLabels`. They do not
 # replace the chart's own labels.
 commonLabels: {}
@@ -16,6 +19,8 @@ image:
   repository: pvecm-operator
   # Image tag. Defaults to the chart's appVersion.
   tag: ""
+  # Image digest, such as sha256:0123.... It pins the image, whatever the tag points to.
+  digest: ""
   # Image pull policy: Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
   # Names of image pull Secrets in the release's namespace.
@@ -76,6 +81,9 @@ networkPolicy:
   apiServerPorts: [443, 6443]
 
 monitoring:
+  # Leave out the ServiceMonitor and the PrometheusRule while the CRDs of the Prometheus operator are
+  # missing. Otherwise the installation fails then.
+  skipWithoutCrds: false
   serviceMonitor:
     # Create a ServiceMonitor. Requires the CRDs of the Prometheus operator.
     enabled: false
@@ -111,14 +119,19 @@ securityContext:
 extraArgs: []
 # Extra environment variables for the operator, each with `name` and either `value` or `valueFrom`.
 extraEnv: []
+# Extra volumes of the pods.
+extraVolumes: []
+# Mounts of the extra volumes in the operator's container.
+extraVolumeMounts: []
 # Extra pod labels.
 podLabels: {}
 # Pod annotations.
 podAnnotations: {}
 # Priority class of the pods.
 priorityClassName: ""
-# Node selector of the pods.
-nodeSelector: {}
+# Node selector of the pods. The image is built only for amd64. Set that key to null for an image of
+# your own.
+nodeSelector: {kubernetes.io/arch: amd64}
 # Tolerations of the pods.
 tolerations: []
 # Affinity rules of the pods.

@@ -21,6 +21,7 @@ mod warnings;
 use kube::{CustomResource, KubeSchema, ResourceExt as _};
 use serde::{Deserialize, Serialize};
 
+pub use crate::changed_setting::ChangedSetting;
 pub use crate::file_history::FileHistory;
 pub use addresses::{HostNetwork, Management, NodeInterface};
 pub use link_address::LinkAddress;
@@ -33,8 +34,8 @@ pub use rollout::{
     Approval, DeletionPolicy, Drift, HighAvailability, MaxRisk, Removal, RemovedSettings, Rollout,
 };
 pub use status::{
-    Authkey, ChangeProgress, ChangedSetting, Drifted, LinkFault, NodeStatus, PlanReport,
-    PveClusterStatus, QuorumStatus, SpecMet,
+    Authkey, ChangeProgress, Drifted, LinkFault, NodeStatus, PlanReport, PveClusterStatus,
+    QuorumStatus, SpecMet,
 };
 pub use totem::{
     Cipher, Compression, CompressionModel, Crypto, Hash, IpVersion, LinkMode, ObsoleteKeys, Totem,

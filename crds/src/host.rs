@@ -12,6 +12,7 @@ mod ha;
 mod health;
 mod link;
 mod lost_writes;
+mod memory;
 mod qdevice;
 mod rehearsal;
 mod removal;
@@ -37,6 +38,8 @@ pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, Measure
 pub use lost_writes::{
     FileWritten, HistoryItem, IdleDatabase, LostWrite, UnsharedWrite, WriteConflict,
 };
+#[doc(hidden)]
+pub use memory::ClusterMemory;
 pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
 };

@@ -8,6 +8,7 @@ pub mod bounds;
 #[cfg(feature = "cases")]
 pub mod cases;
 pub mod change;
+mod changed_setting;
 pub mod cluster;
 mod compat;
 pub mod condition;

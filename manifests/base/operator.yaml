@@ -89,6 +89,46 @@ rules:
   resources: [pvechanges]
   verbs: [get, list, watch, patch, delete, approve]
 ---
+# Source: pvecm-operator/templates/enroller.yaml
+# The role for `kubectl pvecm host enrol`. Bind it in the namespace of the hosts. Kubernetes lets a user
+# grant only what that user has, so this includes the permissions of an agent. Whoever has it can act
+# as any host of that namespace.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: pvecm-operator-enroller
+  labels:
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/managed-by: kustomize
+rules:
+- apiGroups: [pvecm.io]
+  resources: [pvehosts]
+  verbs: [get, list, watch, create, patch]
+- apiGroups: [pvecm.io]
+  resources: [pvehosts/status]
+  verbs: [get, patch]
+- apiGroups: [pvecm.io]
+  resources: [pveclusters, pvechanges]
+  verbs: [get, list, watch]
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [get, create, patch]
+- apiGroups: [""]
+  resources: [serviceaccounts, secrets]
+  verbs: [create, patch, delete]
+- apiGroups: [""]
+  resources: [serviceaccounts/token]
+  verbs: [create]
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [kube-root-ca.crt]
+  verbs: [get]
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [roles, rolebindings]
+  verbs: [get, create, patch]
+---
 # Source: pvecm-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -225,6 +265,8 @@ spec:
     spec:
       serviceAccountName: pvecm-operator
       automountServiceAccountToken: true
+      nodeSelector:
+        kubernetes.io/arch: amd64
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -1,6 +1,10 @@
 {{/* The name of the operator's objects, and the prefix of all other names. */}}
 {{- define "pvecm.fullname" -}}
-{{ .Values.fullnameOverride | default .Release.Name }}
+{{- $name := .Release.Name }}
+{{- if and .Values.nameOverride (not (contains .Values.nameOverride $name)) }}
+{{- $name = printf "%s-%s" $name .Values.nameOverride | trunc 63 | trimSuffix "-" }}
+{{- end }}
+{{- .Values.fullnameOverride | default $name }}
 {{- end -}}
 
 {{/*

@@ -2,6 +2,9 @@
 {{- if not (and (lt (int $election.retryPeriodSeconds) (int $election.renewDeadlineSeconds)) (lt (int $election.renewDeadlineSeconds) (int $election.leaseDurationSeconds))) }}
 {{- fail "leaderElection: retryPeriodSeconds must be below renewDeadlineSeconds, and that below leaseDurationSeconds: a leader must stop writing before another one begins. Raise leaseDurationSeconds or lower the others." }}
 {{- end }}
+{{- if and .Values.image.digest (contains "@" (.Values.image.tag | default "")) }}
+{{- fail "image.tag and image.digest both have a digest. Remove it from image.tag." }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -67,7 +70,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: operator
-        image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+        image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         args:
         - --listen=[::]:8080
@@ -109,3 +112,11 @@ spec:
           capabilities: {drop: [ALL]}
         resources:
           {{- toYaml .Values.resources | nindent 10 }}
+        {{- with .Values.extraVolumeMounts }}
+        volumeMounts:
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
+      {{- with .Values.extraVolumes }}
+      volumes:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}

@@ -1,5 +1,6 @@
+{{- $skips := and (.Values.monitoring).skipWithoutCrds (not (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1")) }}
 {{- with (.Values.monitoring).serviceMonitor }}
-{{- if .enabled }}
+{{- if and .enabled (not $skips) }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -17,7 +18,7 @@ spec:
 {{- end }}
 {{- end }}
 {{- with (.Values.monitoring).rules }}
-{{- if .enabled }}
+{{- if and .enabled (not $skips) }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

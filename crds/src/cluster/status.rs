@@ -7,6 +7,7 @@ use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
 use super::link_address::LinkAddress;
+use crate::changed_setting::ChangedSetting;
 use crate::host::{Absence, LinkClass};
 use crate::problem::Problem;
 
@@ -121,20 +122,6 @@ pub struct SpecMet {
 impl SpecMet {
     /// The longest `spec`, in bytes.
     pub const LONGEST_SPEC: usize = 65536;
-}
-
-/// A setting that the spec has changed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[serde(rename_all = "camelCase")]
-#[non_exhaustive]
-pub struct ChangedSetting {
-    /// Its path, such as `spec.links[1].priority`.
-    #[schemars(length(min = 1, max = 128))]
-    pub field: String,
-    /// Its value before the first change. Absent if it was not set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 512))]
-    pub before: Option<String>,
 }
 
 /// Identifies the authkey without revealing it.

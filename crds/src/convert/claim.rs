@@ -59,6 +59,7 @@ impl<'a> Claims<'a> {
             rehearsal: None,
             failed_trials: Vec::new(),
             accepted: cluster.spec.accepted(),
+            memory: None,
         };
         let rows = cluster.status.iter().flat_map(|status| &status.trials);
         let maintenance = cluster.maintenance().and_then(|it| {
@@ -94,7 +95,7 @@ impl<'a> Claims<'a> {
     }
 
     /// Whether a host's stored claim is the desired one. `configDigest` is ignored, because the
-    /// decision says when to update it.
+    /// decision says when to update it. So is `memory`, which must not delay a change.
     pub(super) fn is_current(&self, host: &HostName, stored: &HostCluster) -> bool {
         let HostCluster {
             name,
@@ -111,6 +112,7 @@ impl<'a> Claims<'a> {
             rehearsal,
             failed_trials,
             accepted,
+            memory: _,
         } = stored;
         let common = &self.common;
         (name, uid, limits, root_keys)

@@ -20,7 +20,7 @@ use pvecm_core::situation::qdevice::SecretView;
 
 use super::catalog::host_catalog;
 use super::change_record::{change_record, plan_identities};
-use super::changed_settings::ChangedSettings;
+use super::changed_settings::{ChangedSettings, Recollection};
 use super::claim::Claims;
 use super::desired::{desired, host_setup};
 use super::host_health;
@@ -128,7 +128,10 @@ impl ClusterObjects<'_> {
         state.observed = observed;
         let mut settings = ChangedSettings::default();
         if let Some(cluster) = self.cluster {
-            settings = ChangedSettings::of(cluster, &state);
+            let hosts: Vec<_> = self.hosts.iter().map(|host| host.object).collect();
+            let recollection = Recollection::of(cluster, &hosts, &self.changes);
+            state.inherited_hold = recollection.hold().map(str::to_owned);
+            settings = ChangedSettings::recalling(cluster, &state, recollection);
             settings.revert(cluster, &mut state);
         }
         let hosts = self.hosts.iter().map(|host| host.object);

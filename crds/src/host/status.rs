@@ -8,6 +8,7 @@ use super::guest_import::{HostCatalog, HostStorage, PendingImport};
 use super::ha::HostHa;
 use super::health::{HostHealth, HostNotifications};
 use super::link::{HostLinkFault, HostMeasured};
+use super::memory::ClusterMemory;
 use super::qdevice::{HostDevice, HostWitness, ServedCluster};
 use super::removal::{NodeRootKey, NodeSetting};
 use super::settings::HostSettings;
@@ -216,6 +217,9 @@ pub struct PveHostStatus {
     /// The host's network configuration. Only reported if the host allows host edits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<HostSettings>,
+    /// The last `cluster.memory` that the agent has stored. It outlasts this object.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory: Option<ClusterMemory>,
 }
 
 impl PveHostStatus {
@@ -291,6 +295,9 @@ pub struct HostCluster {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 160))]
     pub accepted: Vec<crate::problem::AcceptedProblem>,
+    /// What the agent is to keep for a later `PveCluster`. If this is absent, it keeps what it has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory: Option<ClusterMemory>,
 }
 
 /// The rollback of a stage on other hosts.

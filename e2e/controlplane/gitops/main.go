@@ -35,6 +35,9 @@ import (
 // owner is Flux's own name for what it applies from a Kustomization.
 var owner = ssa.Owner{Field: "kustomize-controller", Group: "kustomize.toolkit.fluxcd.io"}
 
+// Flux labels what it applies with its Kustomization, and prunes only objects that still have these labels.
+const kustomization, kustomizationNamespace = "pve", "flux-system"
+
 // cleanup is how Flux reverts manual edits. It takes over the fields of every manager whose name begins with one of
 // these, and its next apply then deletes those that are not in Git.
 var cleanup = ssa.ApplyCleanupOptions{
@@ -111,6 +114,7 @@ func apply(path string) error {
 	if err != nil {
 		return err
 	}
+	flux.SetOwnerLabels(wanted, kustomization, kustomizationNamespace)
 	options := ssa.DefaultApplyOptions()
 	options.Cleanup = cleanup
 	return report(flux.ApplyAllStaged(context.Background(), wanted, options))
@@ -134,7 +138,14 @@ func prune(oldPath, path string) error {
 			return utils.FmtUnstructured(object) == utils.FmtUnstructured(kept)
 		})
 	}
-	options := ssa.DeleteOptions{PropagationPolicy: metav1.DeletePropagationBackground}
+	options := ssa.DeleteOptions{
+		PropagationPolicy: metav1.DeletePropagationBackground,
+		Inclusions:        flux.GetOwnerLabels(kustomization, kustomizationNamespace),
+		Exclusions: map[string]string{
+			owner.Group + "/prune":     "disabled",
+			owner.Group + "/reconcile": "disabled",
+		},
+	}
 	return report(flux.DeleteAll(context.Background(), old, options))
 }
 

@@ -1,6 +1,7 @@
 //! The chart's output for various values, and its validation of them.
 
 mod integration;
+mod kustomizations;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -175,7 +176,7 @@ fn pod_values_reach_the_pod_template() -> Result<()> {
         (&template["metadata"]["labels"]["team"], json!("infra")),
         (&template["metadata"]["annotations"], json!({"note": "x"})),
         (&pod["priorityClassName"], json!("high")),
-        (&pod["nodeSelector"], json!({"disk": "ssd"})),
+        (&pod["nodeSelector"], json!({"disk": "ssd", "kubernetes.io/arch": "amd64"})),
         (&pod["tolerations"], json!([{"operator": "Exists"}])),
         (&pod["affinity"], json!({"podAffinity": {"x": "y"}})),
         (&pod["imagePullSecrets"], json!([{"name": "key"}])),

@@ -90,7 +90,7 @@ pub fn read(text: &str) -> Result<Vec<Value>> {
     documents.collect::<Result<_, _>>().context("invalid YAML")
 }
 
-/// Returns the path and content of each file in `manifests/` that helm renders.
+/// Returns the path and content of each generated file in `manifests/`, apart from `install.yaml`.
 pub fn made() -> Result<Vec<(PathBuf, String)>> {
     let file = |(path, arguments): &(&str, &[&str])| {
         let output = template(&[&["--set=crds.enabled=false"], *arguments].concat())?;
@@ -100,7 +100,21 @@ pub fn made() -> Result<Vec<(PathBuf, String)>> {
         let text = text.replace("managed-by: Helm", "managed-by: kustomize");
         Ok((manifests().join(path), text))
     };
-    GENERATED.iter().map(file).collect()
+    GENERATED.iter().map(file).chain([argo_cd_values()]).collect()
+}
+
+/// The health checks as values for Argo CD's own chart.
+fn argo_cd_values() -> Result<(PathBuf, String)> {
+    let component = manifests().join("components/argocd-health");
+    let mut scripts = serde_json::Map::new();
+    for kind in ["PveChange", "PveCluster", "PveHost"] {
+        let script = std::fs::read_to_string(component.join(format!("{kind}.lua")))?;
+        scripts.insert(format!("resource.customizations.health.pvecm.io_{kind}"), script.into());
+    }
+    let values = serde_yaml::to_string(&serde_json::json!({"configs": {"cm": scripts}}))?;
+    let note =
+        "# Values for the Helm chart argo-cd. Generated from the scripts: cargo xtask crds.\n";
+    Ok((component.join("values.yaml"), note.to_owned() + &values))
 }
 
 /// Returns the path and content of `install.yaml`, which is the kustomize base in one file.

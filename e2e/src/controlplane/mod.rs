@@ -80,9 +80,7 @@ impl<'lab> ControlPlane<'lab> {
             self.start_api_server()?;
             self.take_over()?;
         } else {
-            self.pki().issue(&config()?, Timestamp::now())?;
-            let admin = self.pki().local_kubeconfig(&api_url());
-            fs::write(self.kubeconfig(), admin.to_string())?;
+            self.issue_keys()?;
             self.launch(Component::Etcd, Tool::Etcd)?;
             self.start_api_server()?;
             self.launch_manager()?;
@@ -127,6 +125,21 @@ impl<'lab> ControlPlane<'lab> {
             fs::remove_dir_all(store)?;
             copy(backup, store)
         })
+    }
+
+    /// Replaces the control plane by an empty one with new keys, at the same address.
+    pub fn replace(&self) -> Result<()> {
+        self.with_etcd_stopped(|store, _backup| {
+            fs::remove_dir_all(store)?;
+            fs::remove_dir_all(self.pki().directory())?;
+            self.issue_keys()
+        })
+    }
+
+    fn issue_keys(&self) -> Result<()> {
+        self.pki().issue(&config()?, Timestamp::now())?;
+        let admin = self.pki().local_kubeconfig(&api_url());
+        Ok(fs::write(self.kubeconfig(), admin.to_string())?)
     }
 
     /// Stops the control plane, calls `work` with etcd's data and backup directories, and starts it

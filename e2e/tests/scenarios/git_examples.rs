@@ -1,7 +1,9 @@
 //! A cluster that is managed from the example repository, as guides/gitops.md describes.
 
+mod ansible;
 mod checkout;
 mod deletions;
+mod rebuild;
 
 use std::time::Duration;
 

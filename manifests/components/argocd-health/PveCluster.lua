@@ -36,6 +36,10 @@ if mayBeDown and is("Quorate") and reason("Stalled") ~= "InvalidSpec" then
   return {status = "Suspended", message = maintenance.node .. " is in maintenance"}
 end
 
+-- A commit may list a host before it is enrolled. A member without an agent is a problem, above.
+if reason("Stalled") == "HostNotEnrolled" then
+  return health("Progressing", "Stalled")
+end
 if is("Stalled") then
   return health("Degraded", "Stalled")
 end

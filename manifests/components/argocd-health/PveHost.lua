@@ -7,13 +7,16 @@ local absence = (obj.spec or {}).absence
 if absence ~= nil then
   return {status = "Suspended", message = absence.kind .. ": " .. absence.because}
 end
-for _, type in ipairs({"Connected", "Ready"}) do
-  local condition = conditions[type]
-  if condition == nil then
-    return {status = "Progressing", message = "the agent has not reported yet"}
-  end
-  if condition.status ~= "True" then
-    return {status = "Degraded", message = condition.message}
-  end
+local connected, ready = conditions.Connected, conditions.Ready
+if connected ~= nil and connected.status ~= "True" and ready ~= nil then
+  return {status = "Degraded", message = connected.message}
 end
-return {status = "Healthy", message = conditions.Ready.message}
+if connected == nil or ready == nil then
+  return {status = "Progressing", message = "the agent has not reported yet; enrol the host"}
+end
+if ready.status ~= "True" then
+  -- A stage may restart pmxcfs or corosync. A host that joins has no quorum until it has met the others.
+  local isInStage = (conditions.Applied or {}).reason == "ChangeInProgress"
+  return {status = isInStage and "Progressing" or "Degraded", message = ready.message}
+end
+return {status = "Healthy", message = ready.message}

@@ -25,6 +25,7 @@ use crate::base::watchdog::LoopHeartbeat;
 use crate::components::env::Env;
 use crate::components::execute::executor::{Executor, JobResult};
 use crate::components::host_files::HostFiles;
+use crate::components::memory::Memory;
 use crate::components::monitor::{Monitors, cluster_log, links_connected};
 use crate::components::notify::Notifications;
 use crate::components::qnetd::Qnetd;
@@ -87,6 +88,7 @@ pub struct Agent {
     monitors: Monitors,
     qnetd: Qnetd,
     notifications: Notifications,
+    memory: Memory,
     publisher: StatusPublisher,
     /// `None` if metrics are disabled.
     metrics: Option<MetricsExporter>,
@@ -115,6 +117,7 @@ impl Agent {
     ) -> Self {
         Self {
             executor: Executor::new(host.clone(), key),
+            memory: Memory::load(&host),
             env: Env::new(host, name, identity),
             notifications: Notifications::new(&ledger_file),
             ledger_file,
@@ -231,6 +234,7 @@ impl Agent {
             executor.select_again();
         }
         env.api.store_pause(ledger_file)?;
+        self.memory.update(env);
         env.identity.refresh_packages(&*env.host.machine);
         if executor.advance(env, ledger_file)? {
             repairs.after_stage();
@@ -290,6 +294,7 @@ impl Agent {
             token_expiry,
             findings,
             notification_test,
+            memory: self.memory.stored(),
         };
         publisher.publish(&sources, out);
         if let Some(metrics) = metrics {

@@ -6,6 +6,19 @@
 //! [`host::ledger_file`] (persistent state) and [`commands::boot_check`] (runs before corosync at boot).
 //! `pvecm_core::protocol` makes the decisions about a stage.
 
+/// Replaces the standard macro, which panics once a reader such as `head` has closed the pipe. A command
+/// that writes to the host must reach its end.
+macro_rules! print {
+    ($($text:tt)*) => {{
+        let _nobody_reads = std::io::Write::write_fmt(&mut std::io::stdout(), format_args!($($text)*));
+    }};
+}
+
+/// Like `print!` above.
+macro_rules! println {
+    ($($text:tt)*) => { print!("{}\n", format_args!($($text)*)) };
+}
+
 pub mod adapters;
 pub mod agent;
 pub mod api;

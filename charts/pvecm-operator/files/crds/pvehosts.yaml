@@ -548,6 +548,70 @@ spec:
                     - ReturnToHa
                     nullable: true
                     type: string
+                  memory:
+                    description: What the agent is to keep for a later `PveCluster`. If this is absent, it keeps what it has.
+                    nullable: true
+                    properties:
+                      changedSettings:
+                        description: The cluster's `status.changedSettings`.
+                        items:
+                          description: A setting that the spec has changed.
+                          properties:
+                            before:
+                              description: Its value before the first change. Absent if it was not set.
+                              maxLength: 512
+                              nullable: true
+                              type: string
+                            field:
+                              description: Its path, such as `spec.links[1].priority`.
+                              maxLength: 128
+                              minLength: 1
+                              type: string
+                          required:
+                          - field
+                          type: object
+                        maxItems: 1024
+                        type: array
+                      clusterName:
+                        description: Name of the cluster in corosync.
+                        maxLength: 253
+                        type: string
+                      hold:
+                        description: 'Why the next change needs approval: an earlier `PveCluster` has held changes back.'
+                        maxLength: 1024
+                        nullable: true
+                        type: string
+                      maintenance:
+                        description: The node in maintenance.
+                        maxLength: 63
+                        nullable: true
+                        type: string
+                      paused:
+                        description: The cluster's `spec.rollout.paused`.
+                        type: boolean
+                      pausedHosts:
+                        description: The hosts that have `spec.paused`.
+                        items:
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        maxItems: 128
+                        type: array
+                      revision:
+                        description: Grows with each update, also from one `PveCluster` to the next. A host that was off has a lower one.
+                        format: int64
+                        maximum: 9007199254740991.0
+                        minimum: 0.0
+                        type: integer
+                      uid:
+                        description: '`metadata.uid` of the `PveCluster`.'
+                        maxLength: 64
+                        type: string
+                    required:
+                    - clusterName
+                    - revision
+                    - uid
+                    type: object
                   missedRollback:
                     description: Other hosts have rolled back the stage that this host still works on. A joining host learns that here if the `PveChange` was lost, as after a restore of the API server.
                     nullable: true
@@ -2474,6 +2538,71 @@ spec:
                 - localNodeId
                 - members
                 - ringId
+                type: object
+                x-kubernetes-map-type: atomic
+              memory:
+                description: The last `cluster.memory` that the agent has stored. It outlasts this object.
+                nullable: true
+                properties:
+                  changedSettings:
+                    description: The cluster's `status.changedSettings`.
+                    items:
+                      description: A setting that the spec has changed.
+                      properties:
+                        before:
+                          description: Its value before the first change. Absent if it was not set.
+                          maxLength: 512
+                          nullable: true
+                          type: string
+                        field:
+                          description: Its path, such as `spec.links[1].priority`.
+                          maxLength: 128
+                          minLength: 1
+                          type: string
+                      required:
+                      - field
+                      type: object
+                    maxItems: 1024
+                    type: array
+                  clusterName:
+                    description: Name of the cluster in corosync.
+                    maxLength: 253
+                    type: string
+                  hold:
+                    description: 'Why the next change needs approval: an earlier `PveCluster` has held changes back.'
+                    maxLength: 1024
+                    nullable: true
+                    type: string
+                  maintenance:
+                    description: The node in maintenance.
+                    maxLength: 63
+                    nullable: true
+                    type: string
+                  paused:
+                    description: The cluster's `spec.rollout.paused`.
+                    type: boolean
+                  pausedHosts:
+                    description: The hosts that have `spec.paused`.
+                    items:
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    maxItems: 128
+                    type: array
+                  revision:
+                    description: Grows with each update, also from one `PveCluster` to the next. A host that was off has a lower one.
+                    format: int64
+                    maximum: 9007199254740991.0
+                    minimum: 0.0
+                    type: integer
+                  uid:
+                    description: '`metadata.uid` of the `PveCluster`.'
+                    maxLength: 64
+                    type: string
+                required:
+                - clusterName
+                - revision
+                - uid
                 type: object
                 x-kubernetes-map-type: atomic
               missing:

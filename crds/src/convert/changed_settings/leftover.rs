@@ -5,7 +5,7 @@ use pvecm_core::health::{Code, Problem, Subject};
 use pvecm_core::reason::{Means, STEP};
 
 use super::memory::ChangedSettings;
-use super::revert::can_revert;
+use super::revertible::can_revert;
 use crate::cluster::{ChangedSetting, PveCluster, PveClusterSpec};
 use crate::spec::fields::{self, DEVICE, LINK, NETWORK};
 

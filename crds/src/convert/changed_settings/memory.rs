@@ -6,7 +6,9 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use pvecm_core::rollout::ManagedCluster;
 
+use super::recollection::Recollection;
 use crate::cluster::{ChangedSetting, PveCluster, PveClusterSpec, RemovedSettings};
+use crate::host::ClusterMemory;
 use crate::spec::fields;
 use crate::spec::values::{self, Values};
 
@@ -21,22 +23,40 @@ pub struct ChangedSettings {
     pub(super) stated: Values,
     pub(super) present: Values,
     pub(super) policy: RemovedSettings,
+    recollection: Recollection,
 }
 
 impl ChangedSettings {
     /// Updates the stored list with what the spec is about to change, and with manual edits.
     #[must_use]
     pub fn of(cluster: &PveCluster, state: &ManagedCluster) -> Self {
+        Self::recalling(cluster, state, Recollection::default())
+    }
+
+    /// Like [`Self::of`], and takes over the settings that an earlier `PveCluster` has changed. Their
+    /// earlier values are the older ones, so they win.
+    pub(in crate::convert) fn recalling(
+        cluster: &PveCluster,
+        state: &ManagedCluster,
+        recollection: Recollection,
+    ) -> Self {
         let spec = &cluster.spec;
-        let entries = cluster.changed_settings().to_vec();
+        let mut entries = recollection.inherited_settings().to_vec();
+        for own in cluster.changed_settings() {
+            if entries.iter().all(|entry| entry.field != own.field) {
+                entries.push(own.clone());
+            }
+        }
+        entries.truncate(MOST_SETTINGS);
         let met = cluster.status.as_ref().and_then(|status| status.met.as_ref());
         let is_edited = met.map(|met| met.generation) != cluster.metadata.generation;
         if entries.is_empty() && !is_edited {
-            return Self::default();
+            return Self { recollection, ..Self::default() };
         }
         let present = values::present(spec, state, &networks(spec, &entries));
         let policy = spec.rollout.removed_settings.unwrap_or_default();
-        let mut settings = Self { entries, stated: values::stated(spec), present, policy };
+        let stated = values::stated(spec);
+        let mut settings = Self { entries, stated, present, policy, recollection };
         // A running change has temporary values, and the next one is planned only after its end.
         if state.open.as_ref().is_none_or(|change| change.released == 0) {
             settings.forget_manual_edits(&values::left_by_last_change(spec, state));
@@ -58,6 +78,14 @@ impl ChangedSettings {
             None => self.is_left_over(entry),
         };
         self.entries.iter().filter(|entry| !is_settled || is_needed(entry)).cloned().collect()
+    }
+
+    /// What the hosts are to remember, with the list of [`Self::to_store`]. `None` if they are to keep
+    /// their present memory.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn memory(&self, is_settled: bool) -> Option<ClusterMemory> {
+        self.recollection.to_keep(self.to_store(is_settled))
     }
 
     /// Whether a setting has left the spec, and the hosts do not have its earlier value.

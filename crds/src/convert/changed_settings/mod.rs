@@ -2,6 +2,9 @@
 
 mod leftover;
 mod memory;
+mod recollection;
 mod revert;
+mod revertible;
 
 pub use memory::ChangedSettings;
+pub(super) use recollection::Recollection;

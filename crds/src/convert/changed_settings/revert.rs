@@ -5,11 +5,11 @@ use pvecm_core::situation::desired::{DesiredCluster, InvalidSpec};
 use serde_json::Value;
 
 use super::memory::ChangedSettings;
+use super::revertible::can_revert;
 use crate::cluster::{ChangedSetting, PveCluster, PveClusterSpec, RemovedSettings};
 use crate::convert::desired::desired;
 use crate::spec::earlier::with_values;
-use crate::spec::fields::{self, DEVICE, Reset};
-use crate::spec::values::NO_DEVICE;
+use crate::spec::fields;
 
 impl ChangedSettings {
     /// Whether the operator restores this setting.
@@ -62,12 +62,4 @@ impl ChangedSettings {
         let touches_links = restored.iter().any(|it| it.field.starts_with("spec.links["));
         with_values(spec, &values.collect(), touches_links, &self.present)
     }
-}
-
-/// Deleting a line must never switch encryption off. The certificates of an earlier QDevice are gone.
-pub(super) fn can_revert(ChangedSetting { field, before }: &ChangedSetting) -> bool {
-    let before = before.as_deref();
-    !matches!(fields::reset_of(field), None | Some(Reset::Manual))
-        && !fields::is_unencrypted(field, before)
-        && (field != DEVICE || before == Some(NO_DEVICE))
 }

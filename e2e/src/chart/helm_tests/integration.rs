@@ -190,3 +190,29 @@ fn rejects_names_and_variables_that_would_not_work() -> Result<()> {
     }
     Ok(())
 }
+
+#[test]
+fn a_digest_a_name_suffix_and_volumes_reach_the_pod_which_runs_on_amd64() -> Result<()> {
+    let digest = format!("sha256:{}", "a".repeat(64));
+    let pinned = format!("--set=image.digest={digest}");
+    let objects = objects(&[
+        &pinned,
+        "--set=nameOverride=blue",
+        "--set=extraVolumes[0].name=ca,extraVolumes[0].configMap.name=ca",
+        "--set=extraVolumeMounts[0].name=ca,extraVolumeMounts[0].mountPath=/ca",
+    ])?;
+    ensure!(name(find(&objects, "Deployment")?) == format!("{RELEASE}-blue"));
+    let pod = pod(&objects)?;
+    let container = &pod["containers"][0];
+    let image = format!("pvecm-operator:{}@{digest}", env!("CARGO_PKG_VERSION"));
+    ensure!(container["image"] == image, "{container}");
+    ensure!(
+        container["volumeMounts"] == json!([{"name": "ca", "mountPath": "/ca"}]),
+        "{container}"
+    );
+    ensure!(pod["volumes"] == json!([{"name": "ca", "configMap": {"name": "ca"}}]), "{pod}");
+    ensure!(pod["nodeSelector"] == json!({"kubernetes.io/arch": "amd64"}), "{pod}");
+    let twice = chart::template(&[&pinned, &format!("--set=image.tag=1@{digest}")])?;
+    ensure!(twice.stderr.contains("both have a digest"), "{twice:?}");
+    Ok(())
+}

@@ -114,7 +114,7 @@ impl<'lab> Checkout<'lab> {
         wait_approval_request(self.lab)?;
         let change = get(self.lab, &["pvecluster", CLUSTER])?["status"]["change"].take();
         let name = change["name"].as_str().context("the status names no change")?;
-        let shown = self.run(&documented("describe pvechange")?.replace("prod-7", name))?;
+        let shown = self.run(&documented("get pvechange prod-7")?.replace("prod-7", name))?;
         ensure!(shown.contains(summary), "another change waits: {change}");
         Ok(name.to_owned())
     }
@@ -143,6 +143,11 @@ impl<'lab> Checkout<'lab> {
         command::run(shell.args(["bash", "-c", &line]))
     }
 
+    /// Forgets what was synced, as a Flux in a new Kubernetes does.
+    pub fn forget_inventory(&self) -> Result<()> {
+        Ok(fs::write(self.file("synced"), "")?)
+    }
+
     fn flux(&self, verb: &str, paths: &[&Path]) -> Result<()> {
         let paths = paths.iter().filter_map(|path| path.to_str());
         let arguments: Vec<&str> = std::iter::once(verb).chain(paths).collect();
@@ -152,7 +157,7 @@ impl<'lab> Checkout<'lab> {
         Ok(())
     }
 
-    fn file(&self, name: &str) -> PathBuf {
+    pub fn file(&self, name: &str) -> PathBuf {
         self.directory.path().join(name)
     }
 
@@ -168,8 +173,8 @@ impl<'lab> Checkout<'lab> {
 }
 
 /// The guide's only command that contains these words.
-fn documented(words: &str) -> Result<&'static str> {
-    let commands = GUIDE.lines().filter(|line| line.starts_with("kubectl "));
+pub fn documented(words: &str) -> Result<&'static str> {
+    let commands = GUIDE.lines().map(str::trim).filter(|line| line.starts_with("kubectl "));
     let found: Vec<&str> = commands.filter(|line| line.contains(words)).collect();
     ensure!(found.len() == 1, "expected one command with `{words}` in the guide: {found:?}");
     Ok(found[0])

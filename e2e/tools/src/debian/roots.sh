@@ -11,7 +11,7 @@ suite=$1 roots=$2
 base=systemd,systemd-sysv,dbus,iproute2,iputils-ping,openssh-server,openssh-client,procps,ca-certificates
 # The last four are the libraries of a real pmxcfs.
 node='corosync chrony ifupdown2 iptables iputils-arping fuse libfuse2 libglib2.0-0 libsqlite3-0 librrd8'
-optional='corosync-qdevice corosync-qnetd postfix libfaketime fail2ban'
+optional='corosync-qdevice corosync-qnetd postfix libfaketime fail2ban ansible-core python3-apt'
 mirror=/srv/mirror
 
 # Runs a command in a root. Its mounts and processes end with it.

@@ -18,7 +18,11 @@ spec:
       selfHeal: true
     # The first attempt fails until the chart has installed the CRDs.
     retry:
-      limit: 10
+      limit: 30
+      # A retry takes the newest commit, so that the revert of a refused one arrives. It needs Argo CD 3.2.
+      refresh: true
+      # The default pause grows to three minutes, and would delay that revert too.
+      backoff: {duration: 5s, factor: 2, maxDuration: 20s}
     syncOptions:
     - ServerSideApply=true
     # Argo CD's default, foreground, would revoke a pruned host's access before its node has left.

@@ -7,10 +7,13 @@ spec:
   interval: 10m
   # The first attempt fails until the chart has installed the CRDs.
   retryInterval: 1m
+  # No newer commit is applied for this long, unless Flux has the component flux-controller.
   timeout: 5m
   sourceRef:
     kind: GitRepository
     name: flux-system
   path: pve
   prune: true
+  # Renaming or deleting this Kustomization leaves the cluster's objects, and so the agents' access.
+  deletionPolicy: Orphan
   wait: true

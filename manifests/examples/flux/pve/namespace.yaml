@@ -3,3 +3,7 @@ apiVersion: v1
 kind: Namespace
 metadata:
   name: pve
+  # The deletion of the namespace would revoke the access of every agent.
+  annotations:
+    kustomize.toolkit.fluxcd.io/prune: disabled
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false

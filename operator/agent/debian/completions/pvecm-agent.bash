@@ -574,7 +574,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__enrol)
-            opts="-h --other-name --replace-server --json --help"
+            opts="-h --check --other-name --replace-server --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -46,6 +46,7 @@ complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand run" -s h -l hel
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -l bootstrap -d 'The bootstrap file from enrolment' -r -F
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -l json -d 'Write the log as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand gate" -s h -l help -d 'Print help'
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l check -d 'Change nothing. Exit with 0 if this host is enrolled and its server accepts it, and with 1 if not'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l other-name -d 'Accept a file for a `PveHost` that has another name than this machine. A `PveCluster` then names it with `hostRef`'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l replace-server -d 'The file\'s server replaces the present one for the whole cluster. For `kubectl pvecm adopt`'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand enrol" -l json -d 'Write the log as JSON'

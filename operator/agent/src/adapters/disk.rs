@@ -78,7 +78,10 @@ impl RealDisk {
         let mode = match file {
             DiskFile::Conf | DiskFile::TrialConf | DiskFile::Hosts => 0o644,
             DiskFile::Authkey | DiskFile::NewAuthkey | DiskFile::OldAuthkey => 0o400,
-            DiskFile::CheckedDatabase | DiskFile::CopySettings | DiskFile::HistorySettings => 0o600,
+            DiskFile::CheckedDatabase
+            | DiskFile::CopySettings
+            | DiskFile::HistorySettings
+            | DiskFile::ClusterMemory => 0o600,
         };
         (Path::new(file.path()), mode)
     }

@@ -16,6 +16,7 @@ pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 5] =
     [to_85b297fa, to_071cf263, to_d7d065f0, to_485d7cfc, to_c930d4d];
 
 fn to_85b297fa(status: &mut PveHostStatus) {
+    status.memory = None;
     if let Some(health) = &mut status.health {
         health.findings.iter_mut().for_each(|finding| finding.timeline.clear());
         health.known_copy = None;

@@ -34,7 +34,11 @@ const UNIT: &str = "pvecm-agent.service";
 #[derive(Debug, clap::Args)]
 pub struct Enrol {
     /// The file that `kubectl pvecm host enrol` printed; `-` is standard input.
-    file: std::path::PathBuf,
+    #[arg(required_unless_present = "check")]
+    file: Option<std::path::PathBuf>,
+    /// Change nothing. Exit with 0 if this host is enrolled and its server accepts it, and with 1 if not.
+    #[arg(long, conflicts_with_all = ["file", "other_name"])]
+    check: bool,
     /// Accept a file for a `PveHost` that has another name than this machine. A `PveCluster` then
     /// names it with `hostRef`.
     #[arg(long)]
@@ -48,7 +52,8 @@ impl Enrol {
     /// Tests the file and installs it.
     pub async fn run(self) -> anyhow::Result<()> {
         ensure!(nix::unistd::geteuid().is_root(), "run this command as root");
-        let bootstrap = read(&text(&self.file)?, &hostname(), self.other_name)?;
+        let Some(file) = self.file.filter(|_| !self.check) else { return check().await };
+        let bootstrap = read(&text(&file)?, &hostname(), self.other_name)?;
         refuse_old_disk().await?;
         // The agent revokes a file's token, so the same file works again only with the agent's own.
         let token = api::usable_token(Path::new(STATE_FOLDER), &bootstrap)?;
@@ -73,6 +78,18 @@ impl Enrol {
             no_server::end().with_context(|| format!("cannot remove {}", no_server::MARKER));
         start().and(recorded).and(unmarked)
     }
+}
+
+/// Tests the present enrolment with the credentials that the agent uses.
+async fn check() -> anyhow::Result<()> {
+    let path = Path::new(BOOTSTRAP_PATH);
+    ensure!(path.exists(), "this host is not enrolled");
+    let bootstrap = api::renewed(&api::read_bootstrap(path)?, path);
+    let ConnectivityInfo { host: _, lacks } = api::reach(&bootstrap).await?;
+    let Bootstrap { namespace, host, server, .. } = &bootstrap;
+    ensure!(lacks.is_empty(), "the ServiceAccount of {host} may not {}", lacks.join(", "));
+    println!("this machine is PveHost {namespace}/{host} at {server}");
+    Ok(())
 }
 
 /// A repair could give such a disk the authkey, and its database could then replace the cluster's.

@@ -4,6 +4,7 @@ pub(crate) mod env;
 pub(crate) mod exchange;
 pub mod execute;
 pub(crate) mod host_files;
+pub(crate) mod memory;
 pub(crate) mod monitor;
 pub(crate) mod notify;
 pub(crate) mod qnetd;

@@ -25,6 +25,8 @@ pub enum DiskFile {
     CopySettings,
     /// /var/lib/pvecm-agent/history.json, mode 0600: the settings for the history of /etc/pve.
     HistorySettings,
+    /// /var/lib/pvecm-agent/memory.json, mode 0600: what a later PveCluster takes over.
+    ClusterMemory,
 }
 
 impl DiskFile {
@@ -39,6 +41,7 @@ impl DiskFile {
             Self::CheckedDatabase => "/run/pvecm-agent.checked-database",
             Self::CopySettings => "/var/lib/pvecm-agent/outside-copy.json",
             Self::HistorySettings => "/var/lib/pvecm-agent/history.json",
+            Self::ClusterMemory => "/var/lib/pvecm-agent/memory.json",
         }
     }
 }

@@ -11,13 +11,15 @@ use pvecm_core::ids::HostName;
 use pvecm_crds::host::Role;
 
 use super::firewall::{self, Rule};
-use super::identity::{Identity, identify};
+use super::identity::{Identity, awaiting, identify};
 use super::{Failures, HostError, Inventory, Package, progress, remark, spare_package};
 use crate::connection::node_server;
 use crate::dialogue::wait;
 use crate::exit::refuse;
 use crate::output::interruption;
-use crate::provision::enrolment::{Enrolment, Request, Settings, enrol, lifetime_warning};
+use crate::provision::enrolment::{
+    Enrolment, Request, Settings, check_permissions, enrol, lifetime_warning,
+};
 use crate::provision::ssh::{Reach, Session};
 use crate::source::live::{allows_edits, is_connected};
 
@@ -169,7 +171,7 @@ impl Enroller<'_> {
     }
 
     /// Also returns whether the machine takes the `PveHost` of its former installation.
-    async fn identify(&self, session: &Session) -> Result<(Identity<'_>, bool), HostError> {
+    async fn identify(&self, session: &mut Session) -> Result<(Identity<'_>, bool), HostError> {
         let Inventory { hosts, namespace, .. } = self.inventory;
         match identify(&session.facts, hosts, &self.settings.server, namespace) {
             Err(HostError::NameTaken(name)) if self.replaces && session.facts.conf.is_none() => {
@@ -187,12 +189,24 @@ impl Enroller<'_> {
             {
                 Err(HostError::EnrolledElsewhere { server, namespace: namespace.clone() })
             }
+            Err(HostError::EnrolledElsewhere { server, namespace })
+                if let Some(identity) = awaiting(&session.facts, hosts) =>
+            {
+                // Many clusters have a host of this name, so a working enrolment is never replaced.
+                match session.is_accepted().await? {
+                    Some(false) => Ok((identity, false)),
+                    Some(true) => {
+                        Err(HostError::StillManaged { host: identity.name, server, namespace })
+                    }
+                    None => Err(HostError::EnrolledElsewhere { server, namespace }),
+                }
+            }
             identity => Ok((identity?, false)),
         }
     }
 
     async fn check_one(&self, mut session: Session) -> Result<Checked, HostError> {
-        let (identity, replaces) = self.identify(&session).await?;
+        let (identity, replaces) = self.identify(&mut session).await?;
         let role = identity.object.map(|host| host.spec.role);
         if self.witness && role == Some(Role::Member) {
             return Err(HostError::NotWitness(identity.name));
@@ -203,6 +217,9 @@ impl Enroller<'_> {
         let is_witness = self.witness || role == Some(Role::Witness);
         let needs_qnetd = is_witness && !session.facts.has_qnetd;
         let needs_enrolment = self.renew || !identity.is_connected;
+        if needs_enrolment {
+            check_permissions(&self.inventory.client, &identity.name, self.settings).await?;
+        }
         // An open connection outlasts the rule that has admitted it.
         let is_tested = needs_enrolment || self.settings.is_server_here;
         let missing_rule = if is_tested { self.check_reach(&mut session).await? } else { None };

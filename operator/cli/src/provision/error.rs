@@ -35,6 +35,11 @@ pub enum HostError {
     )]
     EnrolledElsewhere { server: String, namespace: String },
     #[error(
+        "it still works as the PveHost {host} in the namespace {namespace} at {server}; to move it, \
+         first run `kubectl delete pvehost {host} -n {namespace}` there"
+    )]
+    StillManaged { host: HostName, server: String, namespace: String },
+    #[error(
         "the PveHost {0} has the role Member; to make it a witness, first set its `spec.role` to \
          Witness"
     )]

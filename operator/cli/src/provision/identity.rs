@@ -29,6 +29,16 @@ pub fn enrolled_as<'a>(facts: &Facts, hosts: &'a [PveHost]) -> Option<&'a PveHos
     hosts.iter().find(|host| host.name_any() == name && machine_id(host) == Some(id))
 }
 
+/// The `PveHost` that has the name of the machine's enrolment, if no agent has reported to it. A sync from
+/// Git creates such objects in a new namespace or a new Kubernetes.
+pub fn awaiting<'a>(facts: &Facts, hosts: &'a [PveHost]) -> Option<Identity<'a>> {
+    let name = facts.enrolment.as_ref()?.host.clone();
+    let is_awaiting =
+        |host: &&PveHost| host.name_any() == name.as_str() && machine_id(host).is_none();
+    let object = Some(hosts.iter().find(is_awaiting)?);
+    Some(Identity { name, object, is_connected: false, former_server: None })
+}
+
 /// Finds the `PveHost` for a machine that is to be enrolled in `namespace` at `server`.
 pub fn identify<'a>(
     facts: &Facts,
@@ -61,7 +71,10 @@ pub fn identify<'a>(
             return Err(HostError::EnrolledElsewhere { server, namespace });
         }
     }
-    let name: HostName = facts.hostname.to_lowercase().parse().map_err(HostError::InvalidName)?;
+    let name = match awaiting(facts, hosts) {
+        Some(Identity { name, .. }) => name,
+        None => facts.hostname.to_lowercase().parse().map_err(HostError::InvalidName)?,
+    };
     let object = hosts.iter().find(|host| host.name_any() == name.as_str());
     let is_other = |host: &PveHost| {
         let is_dead = host.spec.absence.as_ref().is_some_and(|it| it.kind == AbsenceKind::Dead);
@@ -130,6 +143,14 @@ mod tests {
         assert_eq!(outcome(&facts, &hosts).unwrap(), ("rack4-n1".to_owned(), true));
         facts.agent_runs = false;
         assert_eq!(outcome(&facts, &hosts).unwrap(), ("rack4-n1".to_owned(), false));
+    }
+
+    #[test]
+    fn a_machine_returns_to_the_recreated_pvehost_of_its_enrolment() {
+        let mut recreated = host("rack4-n1", "own", &json!({}));
+        recreated.status = None;
+        let found = outcome(&machine(Some((SERVER, "rack4-n1"))), &[recreated]);
+        assert_eq!(found.unwrap(), ("rack4-n1".to_owned(), false));
     }
 
     #[test]

@@ -182,7 +182,7 @@ fn plan(
     let observed = ObservedCluster { hosts, witness, ..ObservedCluster::default() };
     let mut situation = Situation::new(desired, &observed);
     situation.catalogs = catalogs;
-    let mut answer = of_spec(situation, Maintenance::default());
+    let mut answer = of_spec(situation, Maintenance::default(), None);
     answer.not_known.extend(not_known(desired, current.as_ref(), facts));
     if !desired.datacenter.is_empty() && current.is_some() && !known {
         answer

@@ -11,7 +11,7 @@ use pvecm_core::ids::Digest;
 use pvecm_core::plan::{later_obstacle, name_warnings, remarks_on};
 use pvecm_core::pve::ha::HaState;
 use pvecm_core::reason::{Cure, Means, Obstacle, Reason, Step, Veto};
-use pvecm_core::rollout::approval::{need_of_change, need_of_plan};
+use pvecm_core::rollout::approval::{Need, need_of_change, need_of_plan};
 use pvecm_core::rollout::maintenance::Maintenance;
 use pvecm_core::rollout::{Effect, ManagedCluster, NextStep, OpenChange, StallReason, Status};
 use pvecm_core::situation::Situation;
@@ -42,16 +42,27 @@ pub fn of_cluster(snapshot: &ClusterSnapshot) -> anyhow::Result<PlanOutput> {
     let state = snapshot.state()?;
     // The state's spec also has the earlier values of the settings that are reverted.
     let situation = state.situation_of_hosts().with_spec(state.desired().unwrap_or(&desired));
-    let answer = match state.open.as_ref().zip(snapshot.open()) {
-        Some((change, object)) => of_change(change, approve_command(object), situation),
-        None => held_back(of_spec(situation, state.maintenance.clone()), &snapshot.cluster),
+    let inherited = state.inherited_need();
+    let mut answer = if let Some((change, object)) = state.open.as_ref().zip(snapshot.open()) {
+        of_change(change, approve_command(object), situation, inherited)
+    } else {
+        held_back(of_spec(situation, state.maintenance.clone(), inherited), &snapshot.cluster)
     };
+    let open = state.open.as_ref();
+    if open.is_none_or(|change| change.released == 0 && !change.approved) {
+        answer.waiting_for.extend(state.inherited_hold_note());
+    }
     Ok(PlanOutput { running_guests: snapshot.running_guests(), ..answer })
 }
 
 /// The change that the operator would create for this spec, also during a pause. The plugin does
-/// not read Secrets, so a Secret in the spec is assumed to be usable.
-pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput {
+/// not read Secrets, so a Secret in the spec is assumed to be usable. `inherited` is the need for
+/// approval that an earlier `PveCluster` has left.
+pub fn of_spec(
+    situation: Situation<'_>,
+    maintenance: Maintenance,
+    inherited: Option<Need>,
+) -> PlanOutput {
     let desired = situation.desired;
     let mut resumed = desired.clone();
     resumed.rollout.paused = false;
@@ -103,7 +114,7 @@ pub fn of_spec(situation: Situation<'_>, maintenance: Maintenance) -> PlanOutput
     let source = PlanSource {
         summary: &plan.summary,
         change: None,
-        waits: need_of_plan(&plan.stages, &desired.rollout, &observed),
+        waits: need_of_plan(&plan.stages, &desired.rollout, &observed).or(inherited),
         parent: plan.parent,
         parent_text: None,
         stages: &plan.stages,
@@ -174,13 +185,18 @@ fn held_back(answer: PlanOutput, cluster: &PveCluster) -> PlanOutput {
 
 /// Describes a change that the operator has created already. It does not count as blocked while it
 /// waits for a host: `status` and `explain` show that.
-fn of_change(change: &OpenChange, approve_with: String, situation: Situation<'_>) -> PlanOutput {
+fn of_change(
+    change: &OpenChange,
+    approve_with: String,
+    situation: Situation<'_>,
+    inherited: Option<Need>,
+) -> PlanOutput {
     let desired = situation.desired;
     let observed = with_secret(desired, situation.observed, &change.stages);
     let mut situation = situation.with_spec(desired);
     situation.observed = &observed;
     let is_new = change.released == 0;
-    let need = need_of_change(change, Some(&desired.rollout), &observed);
+    let need = need_of_change(change, Some(&desired.rollout), &observed).or(inherited);
     let waits = need.filter(|_| is_new && !change.approved);
     let source = PlanSource {
         summary: &change.summary,

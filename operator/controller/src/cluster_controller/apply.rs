@@ -134,7 +134,10 @@ async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Re
     let hosts = seen.hosts.values().map(AsRef::as_ref);
     let claims = Claims::new(cluster, hosts, &seen.state.observed, seen.state.known_digest.clone())
         .with_rehearsal(seen.state.situation());
-    let desired = |name| Some((seen.hosts.get(name)?, claims.of(name)));
+    let memory = seen.settings.memory(false);
+    let desired = |name| {
+        Some((seen.hosts.get(name)?, HostCluster { memory: memory.clone(), ..claims.of(name) }))
+    };
     let desired = names.iter().filter_map(desired);
     let writes = desired.map(|(host, claim)| write_claim(host, claim, &seen.key.namespace, access));
     futures::future::try_join_all(writes).await.map(drop)
@@ -142,7 +145,7 @@ async fn claim(names: &[HostName], seen: &Observation, access: &ApiClient) -> Re
 
 /// Writes one claim. A report of the agent also fails the conditional write, and agents report often
 /// after a change. The write is therefore repeated if the host still has the claim that was read.
-async fn write_claim(
+pub(super) async fn write_claim(
     host: &PveHost,
     claim: HostCluster,
     namespace: &str,

@@ -6,6 +6,7 @@
 
 mod apply;
 mod events;
+mod memory;
 mod pace;
 pub(crate) mod read;
 mod spans;
@@ -102,11 +103,15 @@ async fn read_and_decide(
 ) -> Result<(Observation, NextStep), Error> {
     let mut seen = read(key, ReadFrom::Cache, context).await?;
     let mut decision = next_step(&seen, context);
-    if decision.effect.is_some() || changed_settings::outdated(&seen, &decision).is_some() {
+    let needs_write = decision.effect.is_some()
+        || changed_settings::outdated(&seen, &decision).is_some()
+        || !memory::outdated(&seen, &decision).is_empty();
+    if needs_write {
         let cached = std::mem::replace(&mut seen, read(key, ReadFrom::Live, context).await?);
         seen.state.reuse_plan_of(cached.state);
         decision = next_step(&seen, context);
         changed_settings::store(&seen, &decision, &context.access).await.map_err(Error::Status)?;
+        memory::store(&seen, &decision, &context.access).await.map_err(Error::Status)?;
     }
     Ok((seen, decision))
 }

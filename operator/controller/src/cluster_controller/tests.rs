@@ -38,6 +38,7 @@ mod isolation;
 mod links;
 mod maintenance;
 mod manual_procedures;
+mod memory;
 mod outputs;
 mod pace;
 mod quorum;

@@ -13,7 +13,8 @@ pub enum Need {
     Above(MaxRisk),
     /// This kind of change always needs approval, regardless of the rollout settings.
     Always,
-    /// The spec is older than one that the hosts have already applied.
+    /// The spec is older than one that the hosts have already applied, or they remember that an earlier
+    /// `PveCluster` has held changes back.
     Restored,
     /// The change archives or resets the cluster files of a host that was removed from the nodelist
     /// manually.
@@ -47,8 +48,8 @@ impl fmt::Display for Need {
                  them",
             ),
             Self::Restored => f.write_str(
-                "the API server was restored from a backup: the hosts have already applied a \
-                 newer spec",
+                "the spec was restored from a backup or created again, and lacks a state that the \
+                 hosts remember",
             ),
         }
     }

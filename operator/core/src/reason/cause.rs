@@ -60,6 +60,8 @@ pub enum Cause {
     NodeRunsServer,
     /// A plan would lose a key of corosync.conf that the spec does not manage.
     KeyWouldBeLost,
+    /// A node has a `PveHost` to which no agent has ever reported.
+    HostNotEnrolled,
 }
 
 impl Cause {
@@ -83,7 +85,9 @@ impl Cause {
             Self::QuorumNeedsQdevice => Blocker::NotQuorate,
             Self::EncryptionRequired => Blocker::VersionsDiffer,
             Self::TransportNotBuiltIn => Blocker::OldTransport,
-            Self::StatusFromBackup | Self::TrialsRunning => Blocker::HostNotConnected,
+            Self::StatusFromBackup | Self::TrialsRunning | Self::HostNotEnrolled => {
+                Blocker::HostNotConnected
+            }
             Self::SearchRunning => Blocker::ConfigUnknown,
             // These concern a change that is planned already.
             Self::Released(_)

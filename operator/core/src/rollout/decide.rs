@@ -18,6 +18,7 @@ use super::wait::{StageWait, Unready};
 use super::{approval, certificates, claims, handoff, progress, retry};
 use crate::change::{Plan, PlanIdentity, Risk, Stage, StageResult};
 use crate::guard::{Refusal, prove};
+use crate::kinds::common::plan::baseline::not_enrolled;
 use crate::kinds::remove::cleans_manual_removal;
 use crate::kinds::rescue::host::may_interrupt;
 use crate::plan::{Blocker, Class, Planned, Proposal, State};
@@ -185,7 +186,14 @@ fn preparation(state: &ManagedCluster) -> Option<Effect> {
 /// Converts the planner's report to the cluster's state.
 fn reported(state: &ManagedCluster, proposal: &Proposal) -> NextStep {
     let report = &proposal.planned.report;
-    let message = report.sentence.clone();
+    let mut message = report.sentence.clone();
+    let mut obstacle = proposal.obstacle.clone();
+    // Only here is the namespace known, which the command needs.
+    if let Some(situation) = state.situation()
+        && obstacle.as_ref().is_some_and(|it| it.cause == Cause::HostNotEnrolled)
+    {
+        message.clone_from(&obstacle.insert(not_enrolled(situation, &state.namespace)).message);
+    }
     let status = match report.state {
         State::Settled => Status::UpToDate(message),
         State::Proposing => Status::Progressing(Progress::Proposing(message)),
@@ -204,7 +212,7 @@ fn reported(state: &ManagedCluster, proposal: &Proposal) -> NextStep {
     NextStep {
         pending: report.waiting_for.clone(),
         remarks: proposal.remarks.clone(),
-        obstacle: proposal.obstacle.clone(),
+        obstacle,
         ..status.into()
     }
 }
@@ -222,7 +230,8 @@ fn open_change(state: &ManagedCluster, change: &OpenChange) -> NextStep {
         generation: state.cluster.as_ref().and_then(|cluster| cluster.generation),
         paused: is_paused(state),
         disarms: rollout.is_some_and(|it| it.high_availability == HighAvailability::Disarm),
-        need: approval::need_of_change(change, rollout, &state.observed),
+        need: approval::need_of_change(change, rollout, &state.observed)
+            .or_else(|| state.inherited_need().filter(|_| change.released == 0)),
         certificates: missing_certificates.as_ref(),
     };
     match advance(change, context) {
@@ -341,8 +350,11 @@ fn has_working_ring(state: &ManagedCluster, change: &OpenChange) -> bool {
 
 fn ask(state: &ManagedCluster, change: &OpenChange, need: Need) -> NextStep {
     let command = format!("kubectl pvecm approve {} -n {}", change.name, state.namespace);
-    let request =
-        ApprovalRequest::new(&change.name, &change.summary, &change.stages, need, command);
+    let summary = match &state.inherited_hold {
+        Some(why) => format!("{} ({why})", change.summary),
+        None => change.summary.clone(),
+    };
+    let request = ApprovalRequest::new(&change.name, &summary, &change.stages, need, command);
     Status::Waiting(WaitReason::Approval(Box::new(request))).into()
 }
 

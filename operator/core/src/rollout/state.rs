@@ -12,6 +12,7 @@ use crate::change::{PlanIdentity, Stage, StageResult};
 use crate::conf::UnsetKey;
 use crate::health::HostHealth;
 use crate::ids::{ChangeNumber, HostName};
+use crate::kinds::need::Need;
 use crate::plan::{Proposal, Symptoms, propose};
 use crate::situation::catalog::Catalogs;
 use crate::situation::desired::DesiredCluster;
@@ -62,6 +63,9 @@ pub struct ManagedCluster {
     /// The hosts, with their node names, whose removal ended before they had confirmed that they
     /// archived the authkey.
     pub unconfirmed_removals: BTreeMap<HostName, String>,
+    /// Why the next change needs approval, because of what the hosts remember of an earlier `PveCluster`.
+    #[doc(hidden)]
+    pub inherited_hold: Option<String>,
     /// The planner's result, once a decision has needed it. Planning a spec to its end is the most
     /// expensive part of a decision.
     pub(crate) proposal: OnceLock<Proposal>,
@@ -136,6 +140,21 @@ impl ManagedCluster {
             now_secs,
         };
         judge.next()
+    }
+
+    /// The need for approval that follows from [`Self::inherited_hold`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn inherited_need(&self) -> Option<Need> {
+        self.inherited_hold.as_ref().map(|_| Need::Restored)
+    }
+
+    /// Says that the next change will need approval, and why.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn inherited_hold_note(&self) -> Option<String> {
+        let why = self.inherited_hold.as_ref()?;
+        Some(format!("the next change needs approval, because {why}"))
     }
 
     /// The node whose maintenance holds back new changes.

@@ -46,7 +46,7 @@ const AGENT_LAYERS: [&str; 11] = [
 const COMPONENTS: &[&[&str]] = &[
     &["env"],
     &["exchange", "telemetry"],
-    &["execute", "host_files", "monitor", "qnetd", "repair", "succession"],
+    &["execute", "host_files", "memory", "monitor", "qnetd", "repair", "succession"],
     &["status"],
     &["notify"],
 ];

@@ -9,7 +9,9 @@ use pvecm_core::health::{Effect, Problem};
 use pvecm_core::node::ledger::Ledger;
 use pvecm_crds::PveHost;
 use pvecm_crds::condition::kind;
-use pvecm_crds::host::{HostAuthkey, HostHealth, NotificationTest, PendingImport, PveHostStatus};
+use pvecm_crds::host::{
+    ClusterMemory, HostAuthkey, HostHealth, NotificationTest, PendingImport, PveHostStatus,
+};
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -41,6 +43,7 @@ pub(crate) struct Sources<'a> {
     /// What is wrong with this host.
     pub findings: &'a [Problem],
     pub notification_test: Option<&'a NotificationTest>,
+    pub memory: Option<&'a ClusterMemory>,
 }
 
 /// What has been published, and when.
@@ -173,6 +176,7 @@ impl StatusPublisher {
             token_expiry: token_expiry.map(Time),
             health: Some(health(sources)),
             settings: build::settings(&env.host),
+            memory: sources.memory.cloned(),
             ..observed
         }
     }

@@ -1,9 +1,15 @@
 //! `kubectl pvecm host enrol`: prints a bootstrap file, or sets hosts up over SSH.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
+use kube::Api;
+use kube::api::ListParams;
+use pvecm_crds::PveCluster;
+use pvecm_crds::cluster::Node;
+use pvecm_crds::decode::Decoded;
 
 use crate::connection::Connection;
 use crate::dialogue::user;
@@ -13,7 +19,8 @@ use crate::provision::enrolment::{
     Enrolment, Form, Request, SettingsArgs, enrol, expiry_notes, hand_over,
 };
 use crate::provision::ssh::Destination;
-use crate::provision::{Enroller, Failures, Inventory, PackageArg, missing_rules};
+use crate::provision::{Checked, Enroller, Failures, Inventory, PackageArg, missing_rules};
+use crate::source::live;
 
 /// The arguments of `host enrol`.
 #[derive(Debug, clap::Args)]
@@ -108,8 +115,9 @@ async fn over_ssh(
             refuse!("nothing was changed: the firewall blocks the server; {step}");
         }
     }
-    let new = hosts.iter().find(|host| host.needs_enrolment && !args.renew);
-    let first = new.map(|host| host.name.clone());
+    let used = used_hosts(inventory).await;
+    let is_new = |host: &&Checked| host.needs_enrolment && !used.contains(host.name.as_str());
+    let first = hosts.iter().find(is_new).filter(|_| !args.renew).map(|host| host.name.clone());
     enroller.run(hosts).await?;
     if let Some(host) = first {
         let what = if args.witness { "qdevice" } else { "node" };
@@ -119,4 +127,15 @@ async fn over_ssh(
         ));
     }
     Ok(Verdict::Fine)
+}
+
+/// The hosts that a cluster's spec names already. It only selects a hint, so an error gives none.
+async fn used_hosts(Inventory { client, namespace, .. }: &Inventory) -> BTreeSet<String> {
+    let api = Api::<Decoded<PveCluster>>::namespaced(client.clone(), namespace);
+    let mut used = BTreeSet::new();
+    for cluster in live::list(&api, &ListParams::default()).await.unwrap_or_default() {
+        used.extend(cluster.spec.nodes.iter().map(Node::host));
+        used.extend(cluster.spec.witness().map(str::to_owned));
+    }
+    used
 }

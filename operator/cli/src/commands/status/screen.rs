@@ -50,7 +50,9 @@ pub fn screen(cluster: &PveCluster, outage: Option<&str>, copy: Option<String>) 
     text.blank();
     text.facts(&facts);
     if !status.nodes.is_empty() {
-        let rows: Vec<_> = status.nodes.iter().map(node_row).collect();
+        // Only a host with a current report can tell that a node is offline.
+        let is_known = status.quorum.is_some();
+        let rows: Vec<_> = status.nodes.iter().map(|node| node_row(node, is_known)).collect();
         text.blank();
         text.table(["NODE", "ID", "VOTES", "ONLINE", "ADDRESSES"], &rows);
     }
@@ -223,7 +225,7 @@ fn add_details(text: &mut Text, status: &PveClusterStatus) {
     }
 }
 
-fn node_row(node: &NodeStatus) -> [String; 5] {
+fn node_row(node: &NodeStatus, is_known: bool) -> [String; 5] {
     let number = |value: Option<i64>| value.map_or("-".to_owned(), |value| value.to_string());
     let addresses = node.addresses.iter().map(|one| format!("{}={}", one.link, one.address));
     [
@@ -233,6 +235,7 @@ fn node_row(node: &NodeStatus) -> [String; 5] {
         match node.message.as_deref() {
             _ if node.online => "yes",
             Some(NodeStatus::NOT_QUORATE) => "no quorum",
+            Some(_) | None if !is_known => "?",
             Some(_) | None => "no",
         }
         .to_owned(),
@@ -421,8 +424,18 @@ quorum.expected_votes   -      -          -      9         n2
             ..NodeStatus::default()
         };
         assert_eq!(
-            [&node_row(&node)[3], &node_row(&NodeStatus::default())[3]],
+            [&node_row(&node, true)[3], &node_row(&NodeStatus::default(), true)[3]],
             ["no quorum", "no"]
         );
+    }
+
+    #[test]
+    fn a_node_that_no_host_has_observed_is_not_called_offline() {
+        let mut cluster = fake::reported("HostNotEnrolled", "Unknown");
+        cluster["status"]["quorum"].take();
+        cluster["status"]["nodes"] = serde_json::json!([{"name": "n1", "online": false}]);
+        let screen = shown(cluster, None);
+        let row = screen.lines().find(|line| line.starts_with("n1")).unwrap_or_default();
+        assert!(row.ends_with('?'), "{screen}");
     }
 }

@@ -74,18 +74,13 @@ pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Enrolme
     let account = account_name(&request.host);
     let owner = json!([host.controller_owner_ref(&()).context("the PveHost has no UID")?]);
     let namespace = &request.settings.namespace;
-    let is_dead = host.spec.absence.as_ref().is_some_and(|said| said.kind == AbsenceKind::Dead);
-    // The disk of a dead host still has a token, which must not work for its replacement.
-    if request.renew || is_dead {
-        // New objects have other UIDs, so the API server rejects all earlier tokens.
-        delete::<ServiceAccount>(client, namespace, &account).await?;
-        delete::<Secret>(client, namespace, &account).await?;
-    }
+    revoke_earlier_tokens(client, request, &host).await?;
     // The agent may not set the owner of its Lease. Without an owner it would outlive the host.
     let lease = json!({"metadata": {"ownerReferences": owner}});
     apply::<Lease>(client, namespace, request.host.as_str(), lease).await?;
     apply::<ServiceAccount>(client, namespace, &account, account_object(&owner)).await?;
-    apply::<Role>(client, namespace, &account, role_object(&owner, request, &account)).await?;
+    let role = role_object(&owner, &request.host, &request.settings);
+    apply::<Role>(client, namespace, &account, role).await?;
     apply::<RoleBinding>(client, namespace, &account, binding_object(&owner, request, &account))
         .await?;
     // The token is bound to this empty Secret. The agent deletes it when it has its own token.
@@ -104,6 +99,52 @@ pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Enrolme
         arm_after_seconds: request.settings.arm_after_secs,
     };
     Ok(Enrolment { bootstrap, expiry: granted.expiration_timestamp.0 })
+}
+
+/// A token is bound to the UID of its account, and that of a bootstrap file also to the Secret's.
+async fn revoke_earlier_tokens(
+    client: &Client,
+    request: &Request,
+    host: &PveHost,
+) -> anyhow::Result<()> {
+    let namespace = &request.settings.namespace;
+    let account = account_name(&request.host);
+    let is_dead = host.spec.absence.as_ref().is_some_and(|said| said.kind == AbsenceKind::Dead);
+    // The disk of a dead host still has a token, which must not work for its replacement.
+    if request.renew || is_dead {
+        delete::<ServiceAccount>(client, namespace, &account).await?;
+    }
+    // This ends the token of an earlier file that was never used.
+    delete::<Secret>(client, namespace, &account).await
+}
+
+/// Tries the host's Role without storing it. Kubernetes lets a user grant only what that user has, which
+/// rules out the role `admin`.
+pub async fn check_permissions(
+    client: &Client,
+    host: &HostName,
+    settings: &Settings,
+) -> anyhow::Result<()> {
+    let namespace = &settings.namespace;
+    let name = account_name(host);
+    let role = named::<Role>(&name, role_object(&Value::Null, host, settings));
+    let api: Api<Role> = Api::namespaced(client.clone(), namespace);
+    let params = PatchParams::apply(FIELD_MANAGER).dry_run();
+    match api.patch(&name, &params, &Patch::Apply(&role)).await {
+        Err(kube::Error::Api(status)) if status.code == 403 && !is_terminating(&status) => bail!(
+            "you may not enrol hosts in the namespace {namespace}; ask an administrator of \
+             Kubernetes to run `kubectl create rolebinding enrollers --clusterrole \
+             pvecm-operator-enroller --user USER --namespace {namespace}`"
+        ),
+        // The first real write reports any other error.
+        _tried => Ok(()),
+    }
+}
+
+/// A namespace that is being deleted forbids new objects too.
+fn is_terminating(status: &kube::core::Status) -> bool {
+    let mut causes = status.details.iter().flat_map(|details| &details.causes);
+    causes.any(|cause| cause.reason == "NamespaceTerminating")
 }
 
 /// Tells the user how long the token lasts, and what a shortened lifetime means.
@@ -157,6 +198,18 @@ fn write_private(path: &Path, text: &str) -> std::io::Result<()> {
 /// Returns the `PveHost`, creating it if necessary. An existing one is not modified, because it may
 /// be managed in Git.
 async fn ensure_host(client: &Client, request: &Request) -> anyhow::Result<PveHost> {
+    let existing = existing_host(client, request).await?;
+    check_permissions(client, &request.host, &request.settings).await?;
+    if let Some(host) = existing {
+        return Ok(host);
+    }
+    let role = if request.witness { "Witness" } else { "Member" };
+    let spec = json!({"spec": {"role": role}});
+    apply(client, &request.settings.namespace, request.host.as_str(), spec).await
+}
+
+/// Fails if the request does not fit the `PveHost`, or needs one that is missing.
+async fn existing_host(client: &Client, request: &Request) -> anyhow::Result<Option<PveHost>> {
     let api: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), &request.settings.namespace);
     let name = request.host.as_str();
     if let Some(host) = crate::source::live::get(&api, name).await? {
@@ -177,7 +230,7 @@ async fn ensure_host(client: &Client, request: &Request) -> anyhow::Result<PveHo
                 request.settings.namespace
             );
         }
-        return Ok(host);
+        return Ok(Some(host));
     }
     if request.renew {
         bail!(
@@ -186,8 +239,7 @@ async fn ensure_host(client: &Client, request: &Request) -> anyhow::Result<PveHo
             request.settings.namespace
         );
     }
-    let role = if request.witness { "Witness" } else { "Member" };
-    apply(client, &request.settings.namespace, name, json!({"spec": {"role": role}})).await
+    Ok(None)
 }
 
 /// Deletes an object if it exists.
@@ -208,19 +260,23 @@ pub async fn apply<K>(
     client: &Client,
     namespace: &str,
     name: &str,
-    mut rest: Value,
+    rest: Value,
 ) -> anyhow::Result<K>
 where
     K: Resource<DynamicType = (), Scope = kube::core::NamespaceResourceScope>,
     K: Clone + std::fmt::Debug + DeserializeOwned + Serialize,
 {
+    let api: Api<K> = Api::namespaced(client.clone(), namespace);
+    api.patch(name, &PatchParams::apply(FIELD_MANAGER), &Patch::Apply(&named::<K>(name, rest)))
+        .await
+        .with_context(|| format!("cannot apply {} {namespace}/{name}", K::kind(&())))
+}
+
+fn named<K: Resource<DynamicType = ()>>(name: &str, mut rest: Value) -> Value {
     rest["apiVersion"] = json!(K::api_version(&()));
     rest["kind"] = json!(K::kind(&()));
     rest["metadata"]["name"] = json!(name);
-    let api: Api<K> = Api::namespaced(client.clone(), namespace);
-    api.patch(name, &PatchParams::apply(FIELD_MANAGER), &Patch::Apply(&rest))
-        .await
-        .with_context(|| format!("cannot apply {} {namespace}/{name}", K::kind(&())))
+    rest
 }
 
 fn account_object(owner: &Value) -> Value {
@@ -229,11 +285,12 @@ fn account_object(owner: &Value) -> Value {
 }
 
 /// RBAC rules for exactly the host's own objects, plus reading the `PveChange`s of its namespace.
-fn role_object(owner: &Value, request: &Request, account: &str) -> Value {
-    let own = [request.host.as_str()];
+fn role_object(owner: &Value, host: &HostName, settings: &Settings) -> Value {
+    let account = account_name(host);
+    let own = [host.as_str()];
     let mut watched = vec!["pvechanges"];
     // The agents keep the spec for the server that replaces one on a node.
-    if request.settings.tls_server_name.as_deref() == Some(NODE_SERVER_NAME) {
+    if settings.tls_server_name.as_deref() == Some(NODE_SERVER_NAME) {
         watched.push("pveclusters");
     }
     json!({
@@ -346,7 +403,7 @@ mod tests {
     /// Otherwise the token on the old disk could still act for the replacement.
     #[tokio::test]
     async fn replacing_a_dead_host_recreates_the_service_account() {
-        for (kind, deleted) in [("Dead", 2), ("Away", 0)] {
+        for (kind, is_recreated) in [("Dead", true), ("Away", false)] {
             let host = json!({
                 "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
                 "metadata": {"name": "n1", "uid": "u"},
@@ -355,7 +412,9 @@ mod tests {
             let server = server(&[host]);
             // The fake server cannot apply objects, so enrolment fails after the deletions.
             enrol(&client(&server), &request(false)).await.unwrap_err();
-            assert_eq!(server.lock().unwrap().deleted.len(), deleted, "{kind}");
+            let deleted = server.lock().unwrap().deleted.join(" ");
+            assert_eq!(deleted.contains("/serviceaccounts/"), is_recreated, "{kind}");
+            assert!(deleted.contains("/secrets/"), "an unused token stays valid");
         }
     }
 

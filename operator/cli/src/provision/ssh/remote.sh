@@ -188,6 +188,13 @@ enrol() {
     output=$(head --bytes="$1" | pvecm-agent enrol --other-name ${2:+--replace-server} - 2>&1) || fail "$output"
 }
 
+# An agent before 0.3.0 lacks the flag, and exits with 2.
+check_enrolment() {
+    status=0
+    timeout 60 pvecm-agent enrol --check >/dev/null 2>&1 </dev/null || status=$?
+    reply status "$status"
+}
+
 # Offers the saved files of $1 bytes from standard input. If $2 is set, the user has agreed. The agent
 # writes replies of its own, and reads the answers to its questions.
 offer_files() {
@@ -266,6 +273,7 @@ serve() {
         install-qnetd) install_package corosync-qnetd ;;
         purge-agent) purge_agent ;;
         enrol) enrol "$first" "$second" ;;
+        check-enrolment) check_enrolment ;;
         saved-files) reply saved "$(encoded "/var/lib/pvecm-agent/host-files/$first.json")" ;;
         offer-files) offer_files "$first" "$second" ;;
         qnetd-signed) qnetd_signed ;;

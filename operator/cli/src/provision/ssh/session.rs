@@ -207,6 +207,16 @@ impl Session {
         self.request("enrol the agent", &request, bootstrap.as_bytes()).await.map(drop)
     }
 
+    /// Whether the server that the host is enrolled at accepts it. `None` if its agent cannot tell.
+    pub async fn is_accepted(&mut self) -> Result<Option<bool>, SshError> {
+        let reply = self.request("test the enrolment", "check-enrolment", &[]).await?;
+        Ok(match reply.get("status").as_deref() {
+            Some("0") => Some(true),
+            Some("1") => Some(false),
+            _unknown => None,
+        })
+    }
+
     /// Removes the agent with its state.
     pub async fn purge_agent(&mut self) -> Result<(), SshError> {
         self.request("remove pvecm-agent", "purge-agent", &[]).await.map(drop)

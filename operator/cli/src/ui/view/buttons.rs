@@ -103,6 +103,7 @@ impl Buttons<'_> {
             (Reason::RolledBack.as_str(), Kind::Retry),
             (Cause::ConfigChoiceNeeded.reason(), Kind::Repair),
             (Cause::from(Blocker::HostNotConnected).reason(), Kind::Away),
+            (Cause::HostNotEnrolled.reason(), Kind::Away),
         ];
         let found = known.into_iter().find(|(known, _)| *known == reason && self.are_shown());
         html! { @if let Some((_, kind)) = found { p.buttons { (self.one(kind)) } } }

@@ -221,10 +221,17 @@ fn hosts_connected(seen: &Observation) -> Draft {
     let is_known = |name: &&HostName| {
         seen.state.observed.hosts.get(*name).is_some_and(|view| view.declared_away().is_some())
     };
+    let has_never_reported = |name: &HostName| {
+        let view = seen.state.observed.hosts.get(name);
+        view.is_some_and(|view| view.hostname.is_empty() && view.unreadable.is_none())
+    };
     if !silent.is_empty() && hosts(Liveness::Silent).all(|name| is_known(&name)) {
         let sentence = format!("no heartbeat from hosts that are declared away: {silent}");
         let reason = Reason::Blocker(Blocker::HostAway);
         Draft::new(kind::HOSTS_CONNECTED, "False", reason, sentence)
+    } else if !silent.is_empty() && hosts(Liveness::Silent).all(has_never_reported) {
+        let sentence = format!("no agent has reported from {silent} yet");
+        Draft::new(kind::HOSTS_CONNECTED, "False", Reason::NeverSeen, sentence)
     } else if !silent.is_empty() {
         let sentence = format!("no heartbeat from {silent}; check pvecm-agent there");
         Draft::new(kind::HOSTS_CONNECTED, "False", Reason::HeartbeatStale, sentence)

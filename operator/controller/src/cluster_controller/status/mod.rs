@@ -278,8 +278,13 @@ fn plan_report(seen: &Observation, decision: &NextStep) -> PlanReport {
         waiting.extend(seen.settings.pending_reverts());
     }
     let notes = decision.remarks.iter().filter(|remark| remark.kind == RemarkKind::Note);
+    let mut notes: Vec<String> = notes.map(|note| note.text.clone()).collect();
+    if let Some(note) = seen.state.inherited_hold_note() {
+        waiting.push(note.clone());
+        notes.push(note);
+    }
     PlanReport {
-        notes: notes.take(64).map(|note| limited(&note.text)).collect(),
+        notes: notes.iter().take(64).map(|note| limited(note)).collect(),
         sentence: limited(&decision.status.to_string()),
         waiting: waiting.iter().take(64).map(|remark| limited(remark)).collect(),
     }

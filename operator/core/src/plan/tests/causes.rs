@@ -69,6 +69,12 @@ pub(crate) const STATES: &[(Cause, State)] = &[
         upgrade(&mut world, &[1, 2, 3], DEFAULT_BUILD);
         propose(world.situation()).obstacle
     }),
+    (Cause::HostNotEnrolled, || {
+        let mut world = World::new(3);
+        world.host(2).connected = false;
+        world.host(2).hostname.clear();
+        propose(world.situation()).obstacle
+    }),
     (Cause::NodeInMaintenance, || {
         let mut state = ManagedCluster::for_preview(World::new(3).situation());
         state.maintenance.requested = Some("n2".to_owned());

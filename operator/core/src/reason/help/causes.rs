@@ -183,4 +183,13 @@ pages! { Cause, Released:
         act: "Follow the next step that `kubectl pvecm status` shows. Then run `kubectl pvecm check` \
             to repeat the trials."
     }
+    HostNotEnrolled {
+        means: "The spec names a host from which no agent has ever reported. That is normal after \
+            a first sync from Git, and after Kubernetes was rebuilt. The machine may be running, \
+            and may be a member.",
+        prevents: "An unobserved host may already run the cluster. A second cluster could be \
+            created next to it, or a missing vote could be counted.",
+        act: "Enrol the host with `kubectl pvecm host enrol --ssh NAME`. Add `--package FILE` if \
+            it has no agent yet. Enrolling restarts neither corosync nor a guest."
+    }
 }

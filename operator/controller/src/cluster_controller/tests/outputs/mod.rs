@@ -209,3 +209,38 @@ async fn argo_cd_shows_why_a_change_waits() {
     assert_eq!(health, "Suspended");
     assert!(message.starts_with("prod-42 waits for approval"), "{message}");
 }
+
+#[tokio::test]
+async fn a_host_that_waits_for_its_enrolment_or_joins_is_not_degraded_in_argo_cd() {
+    let server = healthy().await;
+    edit(&server, "pveclusters/prod", |cluster| {
+        cluster["spec"]["nodes"].as_array_mut().unwrap().push(json!({"name": "n4"}));
+    });
+    let mut new = host("n4");
+    new["status"] = json!({});
+    server.lock().unwrap().put("pvehosts", new.clone());
+    let context = operator(&server, false);
+    let status = reconciled_by(&server, context).await;
+    let (_, reason, message) = condition(&status, "Stalled");
+    assert_eq!(reason, "HostNotEnrolled", "{message}");
+    assert!(message.ends_with("`kubectl pvecm host enrol --ssh n4 -n pve`"), "{message}");
+    assert_eq!(argo_cd(&object(&server, "pveclusters/prod").unwrap()).0, "Progressing");
+
+    let state = |kind, status, reason| json!({"type": kind, "status": status, "reason": reason, "message": ""});
+    let connected = state("Connected", "True", "HeartbeatFresh");
+    let read_only = state("Ready", "False", "NotReady");
+    let ready = state("Ready", "True", "AsWanted");
+    for (conditions, expected) in [
+        (json!([state("Connected", "False", "NeverSeen")]), "Progressing"),
+        (
+            json!([connected, read_only, state("Applied", "False", "ChangeInProgress")]),
+            "Progressing",
+        ),
+        (json!([connected, read_only, state("Applied", "True", "AsWanted")]), "Degraded"),
+        (json!([state("Connected", "False", "HeartbeatStale"), ready]), "Degraded"),
+        (json!([connected, ready]), "Healthy"),
+    ] {
+        new["status"]["conditions"] = conditions;
+        assert_eq!(argo_cd(&new).0, expected, "{new}");
+    }
+}

@@ -272,3 +272,42 @@ fn a_rotation_that_waits_for_approval_is_withdrawn() {
         assert_eq!(repository.0.with(|world| world.outcomes()).get("Superseded"), Some(&1));
     });
 }
+
+#[test]
+fn a_recreated_cluster_reverts_what_its_predecessor_has_changed() {
+    play("none", async |repository| {
+        let earlier = reverting(&first_commit());
+        let before = repository.hosts();
+        let later = edited(&earlier, &three_settings());
+        repository.sync(&later).await;
+        repository.recreate(&later).await;
+        repository.assert_ready();
+        repository.push(&earlier);
+        pause(&repository.0, 120_000).await;
+        repository.assert_ready();
+        repository.assert_hosts(&before, "after the revert");
+    });
+}
+
+#[test]
+fn a_change_that_a_pause_has_held_waits_for_approval_after_each_recreation() {
+    play("none", async |repository| {
+        let before = repository.hosts();
+        let held = edited(&first_commit(), &json!({"cluster/links/0/priority": 20}));
+        repository.push(&edited(&held, &json!({"cluster/rollout/paused": true})));
+        pause(&repository.0, 10_000).await;
+        for _ in 0..2 {
+            repository.recreate(&held).await;
+            let summary = repository.summary();
+            assert!(summary.contains("the cluster was paused"), "{summary}");
+            repository.assert_hosts(&before, "before the approval");
+        }
+        repository.sync(&held).await;
+        let approved = repository.hosts();
+        assert!(approved != before, "{}", repository.summary());
+        repository.push(&edited(&held, &json!({"cluster/links/0/priority": 30})));
+        pause(&repository.0, 60_000).await;
+        repository.assert_ready();
+        assert!(repository.hosts() != approved, "the second change has waited too");
+    });
+}

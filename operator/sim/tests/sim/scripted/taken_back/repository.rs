@@ -86,6 +86,17 @@ impl Repository {
         }
     }
 
+    /// Deletes the PveCluster and creates it again, without its status and its pause.
+    pub async fn recreate(&self, commit: &Value) {
+        assert!(self.0.with(|world| world.api.delete(Kind::Cluster, CLUSTER).is_ok()));
+        pause(&self.0, 10_000).await;
+        let body = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
+            "metadata": {"name": CLUSTER}, "spec": commit["cluster"]});
+        let write = Write { key: (Kind::Cluster, CLUSTER), manager: "user", status: false, body };
+        assert!(self.0.with(|world| world.api.create(write).is_ok()));
+        pause(&self.0, 60_000).await;
+    }
+
     /// Applies a commit, and approves its changes until nothing happens any more.
     pub async fn sync(&self, commit: &Value) {
         self.push(commit);

@@ -1,8 +1,8 @@
 //! A node of the spec together with its host's report.
 
 use crate::ids::HostName;
-use crate::reason::Obstacle;
 use crate::reason::blocker::Blocker;
+use crate::reason::{Cause, Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
 use crate::situation::observed::{Claim, HostView, ObservedCluster};
@@ -42,6 +42,9 @@ pub fn present<'a>(
         return Obstacle::stop(Blocker::HostIsWitness, message);
     }
     check_readable(host, view.unreadable.as_deref())?;
+    if has_never_reported(view) {
+        return Err(not_enrolled(situation, ""));
+    }
     if !view.connected {
         return Obstacle::stop(
             Blocker::HostNotConnected,
@@ -57,6 +60,22 @@ pub fn present<'a>(
         return Obstacle::stop(Blocker::NameMismatch, message);
     }
     Ok(Member { node, view })
+}
+
+fn has_never_reported(view: &HostView) -> bool {
+    !view.connected && view.hostname.is_empty() && view.absence.is_none()
+}
+
+/// Names all hosts of the spec that have never reported, as after a sync from Git into an empty
+/// Kubernetes. Their machines may well be running. `namespace` is empty if it is not known.
+pub fn not_enrolled(situation: Situation<'_>, namespace: &str) -> Obstacle {
+    let nodes = situation.desired.nodes.iter();
+    let nodes = nodes.filter(|node| view(node, situation.observed).is_some_and(has_never_reported));
+    let names: Vec<&str> = nodes.map(|node| node.name.as_str()).collect();
+    let scope = if namespace.is_empty() { String::new() } else { format!(" -n {namespace}") };
+    let enrol = Means::command(format!("host enrol --ssh {}{scope}", names.join(" ")));
+    let message = format!("no agent has reported from {} yet; {STEP}", names.join(", "));
+    Obstacle::new(Cause::HostNotEnrolled, message).cured_by([enrol])
 }
 
 /// Stops planning if a host's status is invalid.

@@ -9,6 +9,7 @@ mod state;
 
 pub use self::establish::{StartingState, establish, remarks};
 pub use self::member::{
-    Member, check_readable, host_list, is_away_and_disconnected, present, sealing_key, view,
+    Member, check_readable, host_list, is_away_and_disconnected, not_enrolled, present,
+    sealing_key, view,
 };
 pub use self::state::{Baseline, MemberDrift, MemberState};

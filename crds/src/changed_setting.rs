@@ -1,0 +1,18 @@
+//! A setting with its earlier value, which a `PveCluster` and its hosts both keep.
+
+use kube::KubeSchema;
+use serde::{Deserialize, Serialize};
+
+/// A setting that the spec has changed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ChangedSetting {
+    /// Its path, such as `spec.links[1].priority`.
+    #[schemars(length(min = 1, max = 128))]
+    pub field: String,
+    /// Its value before the first change. Absent if it was not set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 512))]
+    pub before: Option<String>,
+}
