@@ -69,7 +69,7 @@ fn host_in_git() -> Value {
 }
 
 fn enrols_a_host_of_git(git: &Git<'_>) -> Result<()> {
-    git.sees_host("n9", "InProgress", "Degraded")?;
+    git.sees_host("n9", "InProgress", "Progressing")?;
     let admin = git.lab.control_plane()?.kubeconfig();
     let enrolled = plugin(git.lab, &admin, &["host", "enrol", "n9", "--namespace", "pve"])?;
     ensure!(enrolled.success(), "not enrolled: {}", enrolled.stderr);

@@ -147,11 +147,11 @@ fn host_tokens_can_be_revoked(lab: &Lab) -> Result<()> {
         Account::with_token(lab, name, file["token"].as_str().context("the file has no token")?)
     };
     let host = enrolled("host", &[])?;
-    let copy = enrolled("copy", &[])?;
     let create_token = ["create", "token", "pvecm-host-n1"];
     let token = |name| Account::with_token(lab, name, &host.run(&create_token, "")?.stdout);
     let renewed = token("renewed")?;
     let stolen = token("stolen")?;
+    let copy = enrolled("copy", &[])?;
     denied(&renewed.run(&["delete", "secret", "other"], "")?, DENIED_BY_RBAC)?;
     succeeded(&renewed.run(&["delete", "secret", "pvecm-host-n1", "--wait=false"], "")?)?;
     copy.wait_until_revoked()?;
