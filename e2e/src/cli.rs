@@ -180,6 +180,7 @@ impl Arguments {
                     hosts,
                     witnesses,
                     own_kernel,
+                    packages: Vec::new(),
                     debian: None,
                     level,
                     lifetime,

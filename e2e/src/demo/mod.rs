@@ -40,6 +40,7 @@ pub fn run(name: &str) -> Result<()> {
         lifetime: Lifetime::Detached,
         use_cluster: None,
         own_kernel: Vec::new(),
+        packages: Vec::new(),
     };
     let mut result = Ok(());
     let lab = Lab::up(options, &mut |step| result = printer.line(step))?;

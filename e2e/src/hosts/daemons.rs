@@ -4,12 +4,13 @@
 const GUEST_COMMANDS: &str = include_str!("../../guests/qm");
 
 /// The scripts, by their path below the root.
-pub(super) const SCRIPTS: [(&str, &str); 33] = [
+pub(super) const SCRIPTS: [(&str, &str); 34] = [
     ("usr/bin/pvecm", include_str!("pvecm")),
     ("usr/bin/pveproxy", include_str!("../../daemons/pveproxy")),
     ("usr/bin/pvestatd", include_str!("../../daemons/pvestatd")),
     ("usr/bin/pvescheduler", include_str!("../../daemons/pvescheduler")),
     ("usr/bin/pvesh", include_str!("../../guests/pvesh")),
+    ("usr/bin/pvenode", include_str!("../../guests/pvenode")),
     ("usr/sbin/pvesm", include_str!("../../guests/pvesm")),
     ("usr/bin/pve-notify-worker", include_str!("../../daemons/pve-notify-worker")),
     ("usr/local/bin/perl", include_str!("../../daemons/perl")),

@@ -50,12 +50,16 @@ impl Layers {
 
     /// The layers of a host, the top one first.
     pub(super) fn below(&self, host: &Host<'_>) -> Result<[PathBuf; 2]> {
-        Ok(if host.is_witness() {
-            [self.witness.clone(), self.roots.debian.clone()]
-        } else if host.has_own_kernel() {
-            [self.node.clone(), debian::root_with_kernel(&self.roots)?]
-        } else {
-            [self.node.clone(), self.roots.node.clone()]
-        })
+        if host.is_witness() {
+            return Ok([self.witness.clone(), self.roots.debian.clone()]);
+        }
+        let mut root = self.roots.node.clone();
+        if host.has_own_kernel() {
+            root = debian::root_with_kernel(&self.roots)?;
+        }
+        if !host.machine.packages.is_empty() {
+            root = debian::root_with_packages(self.roots.release, &root, &host.machine.packages)?;
+        }
+        Ok([self.node.clone(), root])
     }
 }

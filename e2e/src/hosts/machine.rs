@@ -15,17 +15,24 @@ pub struct Machine {
     pub number: u8,
     /// Its layout if it has its own kernel, or `None` for a container.
     pub own_kernel: Option<Layout>,
+    /// The Debian packages that it has besides those of every node.
+    pub packages: Vec<String>,
 }
 
 /// Lists the machines of a lab with the given numbers of hosts and witnesses.
 #[must_use]
 pub fn machines(hosts: u8, witnesses: u8) -> Vec<Machine> {
-    let nodes =
-        (1..=hosts).map(|number| Machine { name: format!("n{number}"), number, own_kernel: None });
+    let nodes = (1..=hosts).map(|number| Machine {
+        name: format!("n{number}"),
+        number,
+        own_kernel: None,
+        packages: Vec::new(),
+    });
     let witness = |at| Machine {
         name: format!("w{}", at + 1),
         number: WITNESS_NUMBER + at,
         own_kernel: None,
+        packages: Vec::new(),
     };
     nodes.chain((0..witnesses).map(witness)).collect()
 }

@@ -43,6 +43,9 @@ pub struct Options {
     /// [`crate::hosts::interfaces::install`].
     #[serde(default)]
     pub own_kernel: Vec<(String, Layout)>,
+    /// Further Debian packages of the nodes, such as Ceph's.
+    #[serde(default)]
+    pub packages: Vec<String>,
     /// The hosts' Debian release. `None`: the one that `PVECM_DEBIAN` names, or else Debian 13.
     #[serde(skip)]
     pub debian: Option<Release>,
@@ -68,6 +71,7 @@ impl Options {
             hosts: 3,
             witnesses: 0,
             own_kernel: Vec::new(),
+            packages: Vec::new(),
             debian: None,
             level: Level::Full,
             lifetime: Lifetime::Bound,
@@ -77,6 +81,9 @@ impl Options {
 
     pub(super) fn machines(&self) -> Result<Vec<Machine>> {
         let mut machines = machines(self.hosts, self.witnesses);
+        for node in machines.iter_mut().take(self.hosts.into()) {
+            node.packages.clone_from(&self.packages);
+        }
         for (name, layout) in &self.own_kernel {
             let mut nodes = machines.iter_mut().take(self.hosts.into());
             let Some(node) = nodes.find(|node| node.name == *name) else {

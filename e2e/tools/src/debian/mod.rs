@@ -5,7 +5,7 @@ mod release;
 
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
@@ -16,6 +16,7 @@ use crate::command;
 
 const BUILD_ROOTS: &str = include_str!("roots.sh");
 const ADD_KERNEL: &str = include_str!("kernel.sh");
+const ADD_PACKAGES: &str = include_str!("packages.sh");
 
 /// The root file systems of one release. Each has an apt mirror in `/srv/mirror`, with corosync,
 /// corosync-qdevice and corosync-qnetd.
@@ -55,6 +56,19 @@ pub fn root_with_kernel(roots: &Roots) -> Result<PathBuf> {
         built
             .map(drop)
             .with_context(|| format!("could not install the kernel of {}", roots.release))
+    })
+}
+
+/// Returns a cached copy of a root with these packages installed.
+pub fn root_with_packages(release: Release, base: &Path, packages: &[String]) -> Result<PathBuf> {
+    let suite = release.suite();
+    let packages = packages.join(" ");
+    let inputs = format!("{}{ADD_PACKAGES}{packages}", base.display());
+    Cache::open()?.once(&format!("packages-{suite}-{}", tag(&inputs)), |directory| {
+        let mut script = Command::new("sh");
+        script.args(["-c", ADD_PACKAGES, "packages.sh", suite]).arg(base).arg(directory);
+        let built = command::run(script.arg(&packages).env("PATH", command::PATH));
+        built.map(drop).with_context(|| format!("could not install {packages} of {release}"))
     })
 }
 
