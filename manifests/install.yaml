@@ -3034,10 +3034,69 @@ spec:
                   `pvecm.io/maintenance=NODE` requests.
                 nullable: true
                 properties:
+                  before:
+                    description: What ran when the permission was given. The maintenance
+                      ends when all of it runs again.
+                    nullable: true
+                    properties:
+                      at:
+                        description: When this was recorded.
+                        format: date-time
+                        type: string
+                      cephDaemons:
+                        description: The daemons of the Ceph cluster, if the node
+                          runs one of them.
+                        items:
+                          maxLength: 80
+                          type: string
+                        maxItems: 4096
+                        type: array
+                      guests:
+                        description: The IDs of the node's guests.
+                        items:
+                          format: int32
+                          maximum: 2147483647
+                          minimum: 1
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                      otherGuests:
+                        description: The IDs of the other nodes' guests.
+                        items:
+                          format: int32
+                          maximum: 2147483647
+                          minimum: 1
+                          type: integer
+                        maxItems: 16384
+                        type: array
+                      stayingOff:
+                        description: Those of them that have no `onboot` and that
+                          HA does not manage. They are not waited for, unless they
+                          have moved to another node.
+                        items:
+                          format: int32
+                          maximum: 2147483647
+                          minimum: 1
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                    required:
+                    - at
+                    type: object
                   message:
-                    description: What the operator waits for.
+                    description: 'What the operator waits for. With `Granted`: why
+                      the permission would not be given now.'
                     maxLength: 1024
                     type: string
+                  missing:
+                    description: The guests and Ceph daemons that are not back although
+                      the node is, or `ceph` if Ceph does not answer. Those in the
+                      annotation `pvecm.io/maintenance-without` are not waited for.
+                    items:
+                      maxLength: 80
+                      type: string
+                    maxItems: 256
+                    type: array
                   movesHaGuests:
                     default: false
                     description: Whether the node is put into the maintenance mode
@@ -3047,6 +3106,18 @@ spec:
                     description: The node.
                     maxLength: 63
                     type: string
+                  nooutOsds:
+                    description: The OSDs on which the node's agent has set that flag,
+                      by its last report.
+                    items:
+                      maxLength: 80
+                      type: string
+                    maxItems: 256
+                    type: array
+                  setsNoout:
+                    description: Whether the annotation `pvecm.io/maintenance-noout=true`
+                      has asked for Ceph's flag `noout` on the node's OSDs.
+                    type: boolean
                   since:
                     description: When this state began.
                     format: date-time
@@ -4294,6 +4365,22 @@ spec:
                     - ReturnToHa
                     nullable: true
                     type: string
+                  maintenanceCeph:
+                    description: Present throughout this node's maintenance. Without
+                      it, the agent clears the flags that it has set in Ceph.
+                    nullable: true
+                    properties:
+                      listsDaemons:
+                        default: false
+                        description: Report the daemons that are up, even if the node
+                          runs none.
+                        type: boolean
+                      setsNoout:
+                        default: false
+                        description: Keep the flag `noout` on the node's OSDs, until
+                          they are up again after the maintenance.
+                        type: boolean
+                    type: object
                   memory:
                     description: What the agent is to keep for a later `PveCluster`.
                       If this is absent, it keeps what it has.
@@ -5815,6 +5902,36 @@ spec:
                         type: string
                     required:
                     - task
+                    type: object
+                  maintenanceCeph:
+                    description: Ceph during this node's maintenance. Absent on a
+                      node without Ceph.
+                    nullable: true
+                    properties:
+                      daemons:
+                        description: The daemons of the whole Ceph cluster that are
+                          up. Absent if that is unknown.
+                        items:
+                          maxLength: 80
+                          type: string
+                        maxItems: 4096
+                        nullable: true
+                        type: array
+                      nooutOsds:
+                        description: The OSDs on which the agent has set `noout`.
+                          Absent unless that was asked for and has worked.
+                        items:
+                          maxLength: 80
+                          type: string
+                        maxItems: 256
+                        nullable: true
+                        type: array
+                      objection:
+                        description: Why Ceph cannot do without the node, or the call
+                          that has failed.
+                        maxLength: 1024
+                        nullable: true
+                        type: string
                     type: object
                   newestGuests:
                     description: 'While the host misses other nodes: the guests in

@@ -13,6 +13,12 @@ pub const NODE_ANNOTATION: &str = "pvecm.io/maintenance";
 pub const HA_ANNOTATION: &str = "pvecm.io/maintenance-ha";
 /// With the value `true`, the node gets the permission although Ceph objects.
 pub const IGNORE_CEPH_ANNOTATION: &str = "pvecm.io/maintenance-ignore-ceph";
+/// With the value `true`, the node's OSDs get Ceph's flag `noout` until they are back.
+#[doc(hidden)]
+pub const NOOUT_ANNOTATION: &str = "pvecm.io/maintenance-noout";
+/// The entries of `status.maintenance.missing`, separated by commas, without which the maintenance ends.
+#[doc(hidden)]
+pub const WITHOUT_ANNOTATION: &str = "pvecm.io/maintenance-without";
 /// The start of an agent's answer if Ceph objects. An operator of an earlier release looks for it.
 pub const CEPH_OBJECTS: &str = compat::CEPH_OBJECTS;
 
@@ -28,7 +34,7 @@ pub struct Maintenance {
     /// `Evacuating`: HA moves its guests. `Granted`: it may go down. `Returning`: the request was
     /// withdrawn, and the node is not healthy yet. `Overdue`: that has lasted 15 minutes.
     pub state: MaintenanceState,
-    /// What the operator waits for.
+    /// What the operator waits for. With `Granted`: why the permission would not be given now.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub message: String,
@@ -37,6 +43,80 @@ pub struct Maintenance {
     pub moves_ha_guests: bool,
     /// When this state began.
     pub since: Time,
+    /// Whether the annotation `pvecm.io/maintenance-noout=true` has asked for Ceph's flag `noout` on
+    /// the node's OSDs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sets_noout: bool,
+    /// The OSDs on which the node's agent has set that flag, by its last report.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(max = 80)))]
+    pub noout_osds: Vec<String>,
+    /// What ran when the permission was given. The maintenance ends when all of it runs again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<RunningBefore>,
+    /// The guests and Ceph daemons that are not back although the node is, or `ceph` if Ceph does not
+    /// answer. Those in the annotation `pvecm.io/maintenance-without` are not waited for.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(max = 80)))]
+    pub missing: Vec<String>,
+}
+
+/// The guests and Ceph daemons that ran before a node went down.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct RunningBefore {
+    /// The IDs of the node's guests.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub guests: Vec<i32>,
+    /// Those of them that have no `onboot` and that HA does not manage. They are not waited for,
+    /// unless they have moved to another node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub staying_off: Vec<i32>,
+    /// The IDs of the other nodes' guests.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16384), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub other_guests: Vec<i32>,
+    /// The daemons of the Ceph cluster, if the node runs one of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(length(max = 80)))]
+    pub ceph_daemons: Vec<String>,
+    /// When this was recorded.
+    pub at: Time,
+}
+
+/// What the agent of a node in maintenance does with Ceph.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct CephTask {
+    /// Keep the flag `noout` on the node's OSDs, until they are up again after the maintenance.
+    #[serde(default)]
+    pub sets_noout: bool,
+    /// Report the daemons that are up, even if the node runs none.
+    #[serde(default)]
+    pub lists_daemons: bool,
+}
+
+/// Ceph, as a node in maintenance sees it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct CephReport {
+    /// Why Ceph cannot do without the node, or the call that has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1024))]
+    pub objection: Option<String>,
+    /// The daemons of the whole Ceph cluster that are up. Absent if that is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 4096), inner(length(max = 80)))]
+    pub daemons: Option<Vec<String>>,
+    /// The OSDs on which the agent has set `noout`. Absent unless that was asked for and has worked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 256), inner(length(max = 80)))]
+    pub noout_osds: Option<Vec<String>>,
 }
 
 /// The state of a node's maintenance.
@@ -108,7 +188,32 @@ impl Maintenance {
     pub fn new(node: &str, moves_ha_guests: bool, since: Time) -> Self {
         let node = node.chars().take(63).collect();
         let state = MaintenanceState::Checking;
-        Self { node, state, message: String::new(), moves_ha_guests, since }
+        Self {
+            node,
+            state,
+            message: String::new(),
+            moves_ha_guests,
+            since,
+            sets_noout: false,
+            noout_osds: Vec::new(),
+            before: None,
+            missing: Vec::new(),
+        }
+    }
+
+    /// Whether the request was withdrawn, and the operator waits for the node.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_returning(&self) -> bool {
+        matches!(self.state, MaintenanceState::Returning | MaintenanceState::Overdue)
+    }
+
+    /// What the node's agent has to do with Ceph. A refusal may last for days, and gets no flag.
+    pub(crate) fn ceph_task(&self) -> CephTask {
+        CephTask {
+            sets_noout: self.sets_noout && self.state != MaintenanceState::Refused,
+            lists_daemons: self.before.as_ref().is_some_and(|it| !it.ceph_daemons.is_empty()),
+        }
     }
 
     /// What the node's agent has to do in this state.

@@ -14,7 +14,7 @@ use super::limits::stated_limits;
 use crate::change::StageResult;
 use crate::cluster::PveCluster;
 use crate::host::{AppliedStage, HostCluster, MissedRollback, PveHost};
-use crate::maintenance::MaintenanceTask;
+use crate::maintenance::{CephTask, MaintenanceTask};
 use crate::trials::TrialRow;
 
 /// The claims that the hosts of one cluster should have.
@@ -24,8 +24,8 @@ pub struct Claims<'a> {
     common: HostCluster,
     /// By the name of the host that missed them.
     missed_rollbacks: BTreeMap<String, MissedRollback>,
-    /// The host in maintenance, and its task.
-    maintenance: Option<(String, MaintenanceTask)>,
+    /// The host in maintenance, and its tasks.
+    maintenance: Option<(String, Option<MaintenanceTask>, CephTask)>,
     /// The rows of the table of trials that have a failure.
     failing_rows: Vec<TrialRow>,
     observed: &'a ObservedCluster,
@@ -54,6 +54,7 @@ impl<'a> Claims<'a> {
             missed_rollback: None,
             notifications: notifications(cluster),
             maintenance: None,
+            maintenance_ceph: None,
             file_history: cluster.spec.file_history,
             outside_copy: cluster.spec.outside_copy.clone(),
             rehearsal: None,
@@ -63,7 +64,8 @@ impl<'a> Claims<'a> {
         };
         let rows = cluster.status.iter().flat_map(|status| &status.trials);
         let maintenance = cluster.maintenance().and_then(|it| {
-            Some((cluster.spec.nodes.iter().find(|node| node.name == it.node)?.host(), it.task()?))
+            let node = cluster.spec.nodes.iter().find(|node| node.name == it.node)?;
+            Some((node.host(), it.task(), it.ceph_task()))
         });
         let missed = |host: &&PveHost| Some((host.name_any(), missed_rollback(host, &hosts)?));
         Self {
@@ -89,6 +91,7 @@ impl<'a> Claims<'a> {
             removed_as_dead: self.was_dead(host),
             missed_rollback: self.missed_rollbacks.get(host.as_str()).cloned(),
             maintenance: self.task(host),
+            maintenance_ceph: self.ceph_task(host),
             failed_trials: self.failed_trials(host),
             ..self.common.clone()
         }
@@ -107,6 +110,7 @@ impl<'a> Claims<'a> {
             missed_rollback,
             notifications,
             maintenance,
+            maintenance_ceph,
             file_history,
             outside_copy,
             rehearsal,
@@ -124,12 +128,17 @@ impl<'a> Claims<'a> {
             && *file_history == common.file_history
             && *outside_copy == common.outside_copy
             && *maintenance == self.task(host)
+            && *maintenance_ceph == self.ceph_task(host)
             && *removed_as_dead == self.was_dead(host)
             && missed_rollback.as_ref() == self.missed_rollbacks.get(host.as_str())
     }
 
     fn task(&self, host: &HostName) -> Option<MaintenanceTask> {
-        self.maintenance.as_ref().filter(|(name, _)| name == host.as_str()).map(|(_, task)| *task)
+        self.maintenance.as_ref().filter(|(name, ..)| name == host.as_str())?.1
+    }
+
+    fn ceph_task(&self, host: &HostName) -> Option<CephTask> {
+        Some(self.maintenance.as_ref().filter(|(name, ..)| name == host.as_str())?.2)
     }
 
     fn failed_trials(&self, host: &HostName) -> Vec<TrialRow> {

@@ -142,7 +142,8 @@ impl ClusterObjects<'_> {
             |host: &HostObject<'_>| (host.name.clone(), host_record(host, claims.as_ref()));
         state.hosts = self.hosts.iter().map(record).collect();
         if let Some(cluster) = self.cluster {
-            state.maintenance = maintenance(cluster, |node| self.current_host(&state, node));
+            state.maintenance =
+                maintenance(cluster, &state, |node| self.current_host(&state, node));
         }
         (state, settings)
     }

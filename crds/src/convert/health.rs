@@ -216,22 +216,35 @@ impl PveCluster {
             .then(|| Duration::from_secs(left.try_into().unwrap_or(0)))
     }
 
-    /// The problem of a permission that is held for too long. The permission stays, because its node may
-    /// still go down at any moment.
+    /// The problem of a permission that is held for too long, or after which something is not back. The
+    /// permission stays, because its node may still go down at any moment.
     #[doc(hidden)]
     #[must_use]
     pub fn maintenance_problem(&self, now: Timestamp) -> Option<health::Problem> {
-        self.maintenance_time_left(now).filter(Duration::is_zero)?;
-        let node = &self.maintenance()?.node;
-        let name = self.name_any();
-        let namespace = self.namespace()?;
+        let held = self.maintenance()?;
+        let node = &held.node;
+        let end = format!("maintenance end --in {} -n {}", self.name_any(), self.namespace()?);
         let mut subject = Subject::default();
         subject.node = Some(node.clone());
-        let headline = format!("{node} has been in maintenance for more than an hour");
-        let end = Means::command(format!("maintenance end --in {name} -n {namespace}"));
-        let problem = health::Problem::new(Code::MaintenanceTooLong, subject, headline)
-            .because("Meanwhile no change starts, and no other node may go down.")
-            .then_use(format!("when the work on {node} is over, run {STEP}"), [end]);
+        let problem = |headline| health::Problem::new(Code::MaintenanceTooLong, subject, headline);
+        if held.state != MaintenanceState::Overdue {
+            self.maintenance_time_left(now).filter(Duration::is_zero)?;
+            let problem = problem(format!("{node} has been in maintenance for more than an hour"))
+                .because("Meanwhile no change starts, and no other node may go down.")
+                .then_use(
+                    format!("when the work on {node} is over, run {STEP}"),
+                    [Means::command(end)],
+                );
+            return Some(problem);
+        }
+        held.missing.first()?;
+        let without = Means::command(format!("{end} --without {}", held.missing.join(",")));
+        let problem = problem(format!("Not everything is back after the maintenance of {node}"))
+            .because(format!(
+                "Still missing: {}. Meanwhile no other node may go down.",
+                held.missing.join(", ")
+            ))
+            .then_use(format!("start what is missing; to go on without it, run {STEP}"), [without]);
         Some(problem)
     }
 }

@@ -38,6 +38,9 @@ pub struct HostHealth {
     /// The answer to `status.cluster.maintenance`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<crate::maintenance::MaintenanceAnswer>,
+    /// Ceph during this node's maintenance. Absent on a node without Ceph.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance_ceph: Option<crate::maintenance::CephReport>,
     /// The changes to /etc/pve that a merge of databases has undone, with the guests first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]

@@ -277,6 +277,9 @@ pub struct HostCluster {
     /// guests. `Return`: confirm that the machine is not shutting down. `ReturnToHa`: also end HA's maintenance mode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<crate::maintenance::MaintenanceTask>,
+    /// Present throughout this node's maintenance. Without it, the agent clears the flags that it has set in Ceph.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance_ceph: Option<crate::maintenance::CephTask>,
     /// The cluster's `spec.fileHistory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_history: Option<crate::file_history::FileHistory>,

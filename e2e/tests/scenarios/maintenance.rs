@@ -1,5 +1,9 @@
 //! The permission for one node to go down. The administrator's command is a file that the test answers.
 
+mod comeback;
+mod real_ceph;
+mod site;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Child;
@@ -15,9 +19,6 @@ use crate::support::{apply, formed_of, in_lab, now_ms, record, wait_ready};
 
 const SOON: Duration = Duration::from_secs(120);
 const FIVE: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
-/// A stand-in for Ceph's tool. It refuses while a file exists, as `ok-to-stop` does with EBUSY.
-const CEPH: &str = "#!/bin/sh\necho \"$*\" > /root/asked\n\
-                    test -e /root/degraded || exit 0\necho 'Error EBUSY: unsafe to stop osd(s)' >&2; exit 16\n";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -81,19 +82,14 @@ fn a_rolling_reboot_of_five_nodes_survives_interruptions() -> Result<()> {
 fn ceph_a_change_and_a_dead_node_each_keep_a_node_up() -> Result<()> {
     let lab = three_nodes("gate")?;
     let n1 = lab.host("n1")?;
-    n1.write_file("/usr/bin/ceph", CEPH.as_bytes(), 0o755)?;
-    n1.sh("cd /var/lib; mkdir -p ceph/osd/ceph-0 ceph/osd/ceph-7; touch ceph/osd/ceph-0/x \
-        ceph/osd/ceph-7/x /root/degraded")?;
-    // The directory of OSD 3 is left over, and its service does not run.
-    n1.sh("mkdir /var/lib/ceph/osd/ceph-3; touch /var/lib/ceph/osd/ceph-3/x
-        systemd-run --unit=ceph-osd@0 sleep 1000; systemd-run --unit=ceph-osd@7 sleep 1000
-        echo '[global]' > /etc/pve/ceph.conf")?;
+    site::install_recorded_ceph(&n1)?;
+    n1.sh("touch ceph/degraded")?;
     refused(&lab, "begin n1", "unsafe to stop osd(s)")?;
     let run = |words: &str| plugin(&lab, &kubeconfig(&lab), &words.split(' ').collect::<Vec<_>>());
     let forced = run("maintenance begin n1 --ignore-ceph")?;
     ensure!(forced.success() && forced.stderr.contains("ceph osd set noout"), "{forced:?}");
     ensure!(run("maintenance end")?.success());
-    ensure!(n1.sh("cat /root/asked; rm /root/degraded")? == "osd ok-to-stop 0 7\n");
+    n1.sh("grep -x 'osd ok-to-stop 2' ceph/asked; rm ceph/degraded; ! grep set-group ceph/asked")?;
     let both = std::thread::scope(|scope| {
         let second = scope.spawn(|| run("maintenance begin n2"));
         [run("maintenance begin n1").ok(), second.join().ok().and_then(Result::ok)]

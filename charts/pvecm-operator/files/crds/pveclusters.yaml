@@ -1101,10 +1101,62 @@ spec:
                 description: The permission for one node to go down, which the annotation `pvecm.io/maintenance=NODE` requests.
                 nullable: true
                 properties:
+                  before:
+                    description: What ran when the permission was given. The maintenance ends when all of it runs again.
+                    nullable: true
+                    properties:
+                      at:
+                        description: When this was recorded.
+                        format: date-time
+                        type: string
+                      cephDaemons:
+                        description: The daemons of the Ceph cluster, if the node runs one of them.
+                        items:
+                          maxLength: 80
+                          type: string
+                        maxItems: 4096
+                        type: array
+                      guests:
+                        description: The IDs of the node's guests.
+                        items:
+                          format: int32
+                          maximum: 2147483647.0
+                          minimum: 1.0
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                      otherGuests:
+                        description: The IDs of the other nodes' guests.
+                        items:
+                          format: int32
+                          maximum: 2147483647.0
+                          minimum: 1.0
+                          type: integer
+                        maxItems: 16384
+                        type: array
+                      stayingOff:
+                        description: Those of them that have no `onboot` and that HA does not manage. They are not waited for, unless they have moved to another node.
+                        items:
+                          format: int32
+                          maximum: 2147483647.0
+                          minimum: 1.0
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                    required:
+                    - at
+                    type: object
                   message:
-                    description: What the operator waits for.
+                    description: 'What the operator waits for. With `Granted`: why the permission would not be given now.'
                     maxLength: 1024
                     type: string
+                  missing:
+                    description: The guests and Ceph daemons that are not back although the node is, or `ceph` if Ceph does not answer. Those in the annotation `pvecm.io/maintenance-without` are not waited for.
+                    items:
+                      maxLength: 80
+                      type: string
+                    maxItems: 256
+                    type: array
                   movesHaGuests:
                     default: false
                     description: Whether the node is put into the maintenance mode of HA.
@@ -1113,6 +1165,16 @@ spec:
                     description: The node.
                     maxLength: 63
                     type: string
+                  nooutOsds:
+                    description: The OSDs on which the node's agent has set that flag, by its last report.
+                    items:
+                      maxLength: 80
+                      type: string
+                    maxItems: 256
+                    type: array
+                  setsNoout:
+                    description: Whether the annotation `pvecm.io/maintenance-noout=true` has asked for Ceph's flag `noout` on the node's OSDs.
+                    type: boolean
                   since:
                     description: When this state began.
                     format: date-time

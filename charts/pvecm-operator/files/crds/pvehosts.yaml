@@ -548,6 +548,19 @@ spec:
                     - ReturnToHa
                     nullable: true
                     type: string
+                  maintenanceCeph:
+                    description: Present throughout this node's maintenance. Without it, the agent clears the flags that it has set in Ceph.
+                    nullable: true
+                    properties:
+                      listsDaemons:
+                        default: false
+                        description: Report the daemons that are up, even if the node runs none.
+                        type: boolean
+                      setsNoout:
+                        default: false
+                        description: Keep the flag `noout` on the node's OSDs, until they are up again after the maintenance.
+                        type: boolean
+                    type: object
                   memory:
                     description: What the agent is to keep for a later `PveCluster`. If this is absent, it keeps what it has.
                     nullable: true
@@ -1902,6 +1915,32 @@ spec:
                         type: string
                     required:
                     - task
+                    type: object
+                  maintenanceCeph:
+                    description: Ceph during this node's maintenance. Absent on a node without Ceph.
+                    nullable: true
+                    properties:
+                      daemons:
+                        description: The daemons of the whole Ceph cluster that are up. Absent if that is unknown.
+                        items:
+                          maxLength: 80
+                          type: string
+                        maxItems: 4096
+                        nullable: true
+                        type: array
+                      nooutOsds:
+                        description: The OSDs on which the agent has set `noout`. Absent unless that was asked for and has worked.
+                        items:
+                          maxLength: 80
+                          type: string
+                        maxItems: 256
+                        nullable: true
+                        type: array
+                      objection:
+                        description: Why Ceph cannot do without the node, or the call that has failed.
+                        maxLength: 1024
+                        nullable: true
+                        type: string
                     type: object
                   newestGuests:
                     description: 'While the host misses other nodes: the guests in its /etc/pve whose configurations were written last. They show whether several partitions have changed guests.'

@@ -78,10 +78,18 @@ pub(super) fn outputs_within(
 }
 
 /// Runs a short command, and returns a standard output of any length.
-pub(super) fn long_output(mut command: Command) -> Result<String, CommandError> {
+pub(super) fn long_output(command: Command) -> Result<String, CommandError> {
+    long_output_within(command, TIMEOUT)
+}
+
+/// Like [`long_output`], with this timeout.
+pub(super) fn long_output_within(
+    mut command: Command,
+    timeout: Duration,
+) -> Result<String, CommandError> {
     let mut file = tempfile::tempfile()?;
     command.stdin(Stdio::null()).stdout(file.try_clone()?);
-    finish(command, TIMEOUT)?;
+    finish(command, timeout)?;
     file.rewind()?;
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;

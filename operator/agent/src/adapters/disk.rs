@@ -81,7 +81,8 @@ impl RealDisk {
             DiskFile::CheckedDatabase
             | DiskFile::CopySettings
             | DiskFile::HistorySettings
-            | DiskFile::ClusterMemory => 0o600,
+            | DiskFile::ClusterMemory
+            | DiskFile::Noout => 0o600,
         };
         (Path::new(file.path()), mode)
     }

@@ -5,6 +5,7 @@ mod archive;
 mod atomic_file;
 mod boot_log;
 mod boot_query;
+mod ceph;
 mod certificates;
 mod cluster_file;
 mod cluster_log;
@@ -79,6 +80,7 @@ impl Host {
             notes: Arc::new(notes::RealNotes),
             history: Arc::new(file_history::RealFileHistory::new(files.clone())),
             ha: Arc::new(HaManager::new("/etc/pve", HostName::Current)),
+            ceph: Arc::new(ceph::RealCeph),
             disk: Arc::new(RealDisk),
             services: Arc::new(Systemd),
             inspector: Arc::new(inspector::RealInspector::new(files.clone())),

@@ -21,6 +21,7 @@ fn to_85b297fa(status: &mut PveHostStatus) {
         health.findings.iter_mut().for_each(|finding| finding.timeline.clear());
         health.known_copy = None;
         health.guest_table = None;
+        health.maintenance_ceph = None;
         health.old_machine_ids.clear();
     }
 }

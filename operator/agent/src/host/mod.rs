@@ -2,6 +2,7 @@
 
 pub(crate) mod backoff;
 pub(crate) mod catalog;
+pub(crate) mod ceph;
 pub mod encryption;
 pub mod guest_import;
 pub(crate) mod guest_rule;

@@ -27,6 +27,8 @@ pub enum DiskFile {
     HistorySettings,
     /// /var/lib/pvecm-agent/memory.json, mode 0600: what a later PveCluster takes over.
     ClusterMemory,
+    /// /var/lib/pvecm-agent/noout.json, mode 0600: the OSDs on which the agent has set `noout`.
+    Noout,
 }
 
 impl DiskFile {
@@ -42,6 +44,7 @@ impl DiskFile {
             Self::CopySettings => "/var/lib/pvecm-agent/outside-copy.json",
             Self::HistorySettings => "/var/lib/pvecm-agent/history.json",
             Self::ClusterMemory => "/var/lib/pvecm-agent/memory.json",
+            Self::Noout => "/var/lib/pvecm-agent/noout.json",
         }
     }
 }

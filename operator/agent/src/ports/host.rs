@@ -3,6 +3,7 @@
 use std::sync::{Arc, mpsc};
 
 use super::boot_log::BootLog;
+use super::ceph::Ceph;
 use super::certificates::Certificates;
 use super::clock::Clock;
 use super::corosync::Corosync;
@@ -48,6 +49,8 @@ pub struct Host {
     pub history: Arc<dyn FileHistory>,
     /// High availability.
     pub ha: Arc<dyn HighAvailability>,
+    /// Ceph.
+    pub ceph: Arc<dyn Ceph>,
     /// The local disk.
     pub disk: Arc<dyn Disk>,
     /// systemd.
@@ -96,6 +99,7 @@ impl Host {
         P: Certificates + QnetdServer + SshTrust + SystemInfo + Network + Clock + Workers + 'static,
         P: GuestFiles
             + Guests
+            + Ceph
             + Notes
             + Sources
             + Inspector
@@ -115,6 +119,7 @@ impl Host {
             notes: own.clone(),
             history: own.clone(),
             ha: own.clone(),
+            ceph: own.clone(),
             disk: own.clone(),
             services: own.clone(),
             trust: own.clone(),

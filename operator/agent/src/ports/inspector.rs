@@ -52,8 +52,6 @@ pub trait Inspector: Send + Sync {
     fn kernels(&self) -> Option<(String, String)>;
     /// Whether the machine is starting or shutting down. Runs a program.
     fn is_in_transition(&self) -> bool;
-    /// Why Ceph cannot do without these services of one kind, such as `osd`. Runs a program.
-    fn ceph_objection(&self, kind: &str, ids: &[&str]) -> Option<String>;
     /// How an installed unit has ended. `None` while it starts or runs. Runs programs.
     fn ended_unit(&self, unit: Unit) -> Option<UnitState>;
     /// The same for a daemon that the agent never touches, such as `pveproxy`.

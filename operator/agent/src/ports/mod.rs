@@ -8,6 +8,7 @@
 
 mod block_record;
 mod boot_log;
+mod ceph;
 mod certificates;
 mod clock;
 mod corosync;
@@ -44,6 +45,7 @@ pub use pvecm_core::node::state::{
 
 pub use block_record::BlockRecord;
 pub use boot_log::BootLog;
+pub use ceph::Ceph;
 pub use certificates::{Certificates, RequestFor};
 pub use clock::Clock;
 pub use corosync::{Corosync, CorosyncError, CorosyncEvent};

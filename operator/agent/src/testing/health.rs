@@ -44,6 +44,7 @@ pub struct Health {
     pub database_version: Option<u64>,
     pub boot: Option<Record>,
     pub maintenance_commands: Vec<String>,
+    pub is_shutting_down: bool,
 }
 
 impl Inspector for FakeHost {
@@ -87,10 +88,7 @@ impl Inspector for FakeHost {
         None
     }
     fn is_in_transition(&self) -> bool {
-        false
-    }
-    fn ceph_objection(&self, _: &str, _: &[&str]) -> Option<String> {
-        None
+        self.world().health.is_shutting_down
     }
     fn ended_unit(&self, _: Unit) -> Option<UnitState> {
         Some(UnitState::default())

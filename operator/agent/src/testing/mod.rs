@@ -1,6 +1,7 @@
 //! An in-memory host for tests, with as much of corosync, pmxcfs, systemd and the disk as stages
 //! use.
 
+mod ceph;
 mod corosync;
 mod fault;
 mod guest_files;
@@ -161,6 +162,7 @@ pub struct World {
     pub resolved: BTreeMap<String, BTreeSet<IpAddr>>,
     /// Daemons of Ceph with data on this host.
     pub ceph_services: BTreeSet<String>,
+    pub ceph: ceph::FakeCeph,
     pub root_login_refusal: Option<String>,
     /// How often pvedaemon and pveproxy were reloaded.
     pub daemon_reloads: u32,

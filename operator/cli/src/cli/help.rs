@@ -80,6 +80,11 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Ask before you reboot a node", "maintenance begin pve1"),
     ("Let HA move its guests first", "maintenance begin pve1 --ha"),
     ("Wait until the node is healthy again", "maintenance end"),
+    ("Go on although a guest is not back", "maintenance end --without 100"),
+    (
+        "Empty each node with your own script, and reboot it",
+        "maintenance each --drain './move {} {target}' -- ssh {} reboot",
+    ),
     (
         "Upgrade and reboot all nodes",
         "maintenance each -- ssh root@{address} \"apt -y full-upgrade && reboot\"",

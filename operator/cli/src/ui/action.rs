@@ -4,8 +4,19 @@ use std::collections::BTreeMap;
 
 use crate::output::command_line::quoted;
 
-const FIELDS: [&str; 9] =
-    ["at", "because", "code", "ha", "interface", "network", "node", "offer", "shared"];
+const FIELDS: [&str; 11] = [
+    "at",
+    "because",
+    "code",
+    "ha",
+    "interface",
+    "network",
+    "node",
+    "noout",
+    "offer",
+    "shared",
+    "without",
+];
 
 /// The kinds of button.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -186,14 +197,12 @@ impl Action {
                 vec![value("node"), flag("because").filter(|_| self.kind == Kind::Away)]
             }
             Kind::BeginMaintenance => {
-                vec![value("node"), in_cluster, value("ha").map(|_| "--ha".into())]
+                let switch = |name| value(name).map(|_| format!("--{name}"));
+                vec![value("node"), in_cluster, switch("ha"), switch("noout")]
             }
             Kind::AddLink => vec![value("network"), in_cluster, flag("interface")],
-            Kind::EndMaintenance
-            | Kind::KeepEdit
-            | Kind::RevertEdit
-            | Kind::Undo
-            | Kind::Decline => vec![in_cluster],
+            Kind::EndMaintenance => vec![in_cluster, flag("without")],
+            Kind::KeepEdit | Kind::RevertEdit | Kind::Undo | Kind::Decline => vec![in_cluster],
         };
         let arguments: Vec<_> = arguments.into_iter().flatten().collect();
         let program = crate::output::program::current();

@@ -39,8 +39,10 @@ pub enum Task {
     BeginMaintenance {
         node: String,
         moves_ha_guests: bool,
+        sets_noout: bool,
     },
-    EndMaintenance,
+    /// With the guests and Ceph daemons that are not waited for.
+    EndMaintenance(Vec<String>),
     KeepEdit,
     RevertEdit,
     AddLink(NetworkArg),
@@ -78,8 +80,12 @@ impl Task {
             Kind::BeginMaintenance => Self::BeginMaintenance {
                 node: required("node")?,
                 moves_ha_guests: optional("ha").is_some(),
+                sets_noout: optional("noout").is_some(),
             },
-            Kind::EndMaintenance => Self::EndMaintenance,
+            Kind::EndMaintenance => {
+                let without = action.field("without").unwrap_or_default();
+                Self::EndMaintenance(without.split_terminator(',').map(str::to_owned).collect())
+            }
             Kind::KeepEdit => Self::KeepEdit,
             Kind::RevertEdit => Self::RevertEdit,
             Kind::AddLink => {
@@ -124,10 +130,11 @@ impl Task {
                 let now = jiff::Timestamp::now();
                 absence::set(&editor.client, &editor.namespace, &host, statement, now).await?;
             }
-            Self::BeginMaintenance { node, moves_ha_guests } => {
-                Box::pin(gate(editor)?.begin_at_once(&node, moves_ha_guests)).await?;
+            Self::BeginMaintenance { node, moves_ha_guests, sets_noout } => {
+                let gate = Gate { sets_noout, ..gate(editor)? };
+                Box::pin(gate.begin_at_once(&node, moves_ha_guests)).await?;
             }
-            Self::EndMaintenance => Box::pin(gate(editor)?.end_current()).await?,
+            Self::EndMaintenance(without) => Box::pin(gate(editor)?.end_current(&without)).await?,
         }
         Ok(Verdict::Fine)
     }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use pvecm_crds::maintenance::NODE_ANNOTATION;
+use pvecm_crds::maintenance::{NODE_ANNOTATION, NOOUT_ANNOTATION};
 use serde_json::{Value, json};
 
 use crate::plugin::{Output, Plugin};
@@ -19,6 +19,7 @@ const SHUTDOWN_REQUESTS: u32 = 8;
 #[derive(Clone, Copy, PartialEq)]
 enum Node {
     StaysUp,
+    StaysUpWithOsd,
     StaysUpUnhealthy,
     Reboots,
 }
@@ -56,7 +57,7 @@ impl Operator {
         self.requests_since_return += 1;
         let host = &mut self.objects[N1]["status"];
         let answer = match self.node {
-            Node::StaysUp => None,
+            Node::StaysUp | Node::StaysUpWithOsd => None,
             Node::StaysUpUnhealthy => Some(json!({"task": "Return"})),
             Node::Reboots if self.requests_since_return < SHUTDOWN_REQUESTS => {
                 Some(json!({"task": "Return", "obstacle": "n1 is starting or shutting down"}))
@@ -82,20 +83,36 @@ fn each_by(
     ssh: &str,
     arguments: &str,
 ) -> (Output, bool) {
+    let (output, annotations) = each_with(run, node, ssh, arguments);
+    (output, annotations[NODE_ANNOTATION] == "n1")
+}
+
+/// Like [`each_by`], with the annotations that the cluster is left with.
+fn each_with(
+    run: fn(&Plugin, &str) -> Output,
+    node: Node,
+    ssh: &str,
+    arguments: &str,
+) -> (Output, Value) {
     let mut objects = fixture::objects(3, 2);
     objects[CLUSTER]["metadata"]["annotations"] = json!({});
     objects[N1]["status"]["bootId"] = json!("first");
     objects[N1]["status"]["nameAddresses"] = json!(["127.0.1.1", "10.1.0.1"]);
-    objects[N1]["status"]["health"] = json!({"runningGuests": [100, 101]});
+    objects[N1]["status"]["health"] = json!({"runningGuests": [100, 101],
+        "guestTable": {"nodes": [{"name": "n1", "guests": [100, 101], "startedAtBoot": [100]}]}});
+    if node == Node::StaysUpWithOsd {
+        objects[N1]["status"]["references"] = json!([{"kind": "CephService", "name": "osd.0"}]);
+    }
     let operator = Arc::new(Mutex::new(Operator { objects, node, requests_since_return: 0 }));
     let shared = Arc::clone(&operator);
     let server = Server::start(move |request| shared.lock().unwrap().answer(request));
     let plugin = Plugin::new(&server.url());
     plugin.install("ssh", ssh);
     let began = Instant::now();
-    let output = run(&plugin, &format!("maintenance each --timeout 20s {arguments}"));
+    let timeout = if arguments.contains("--timeout") { "" } else { "--timeout 20s " };
+    let output = run(&plugin, &format!("maintenance each {timeout}{arguments}"));
     assert!(began.elapsed() < Duration::from_secs(20), "it waited for the timeout: {output:?}");
-    (output, operator.lock().unwrap().is_requested())
+    (output, operator.lock().unwrap().objects[CLUSTER]["metadata"]["annotations"].clone())
 }
 
 #[test]
@@ -146,6 +163,9 @@ fn a_dry_run_shows_each_command_and_the_running_guests() {
     assert_eq!((output.code, is_held), (Some(0), false), "{output:?}");
     let rows = "n1 ssh root@n1 reboot 100, 101 n2 ssh root@n2 reboot unknown";
     assert!(output.words().contains(rows), "{output:?}");
+    let effects = "n1: a reboot shuts down guests 100, 101 n1: guest 101 would stay off";
+    assert!(output.words().contains(effects), "{output:?}");
+    assert!(output.words().contains("n2: it is unknown which guests"), "{output:?}");
 }
 
 #[test]
@@ -163,4 +183,28 @@ fn a_terminal_is_asked_before_the_first_node() {
     let (output, _) =
         each_by(declines, Node::StaysUp, "echo rebooted", &format!("--yes {command}"));
     assert!(output.success().contains("rebooted"));
+}
+
+#[test]
+fn a_drain_that_fails_or_leaves_a_guest_keeps_the_command_from_running() {
+    for (ssh, why) in [("exit 3", "drain command has failed"), ("", "still runs guests 100, 101")] {
+        let arguments = "--nodes n1 --timeout 1s --drain ssh -- /bin/echo rebooted";
+        let (output, is_held) = each(Node::StaysUp, ssh, arguments);
+        assert!(is_held && output.stderr.contains(why), "{output:?}");
+        assert!(output.code == Some(1) && !output.stdout.contains("rebooted"), "{output:?}");
+    }
+}
+
+#[test]
+fn noout_is_requested_only_after_its_own_question_or_with_its_flag() {
+    let requests = |run: fn(&Plugin, &str) -> Output, flags: &str| {
+        let arguments = format!("--nodes n1 {flags} -- ssh {{}} reboot");
+        let (output, annotations) = each_with(run, Node::StaysUpWithOsd, "exit 1", &arguments);
+        assert_eq!(annotations[NODE_ANNOTATION], "n1", "{output:?}");
+        annotations[NOOUT_ANNOTATION] == "true"
+    };
+    assert!(requests(|plugin, line| plugin.run_in_terminal(line, "y\ny"), ""));
+    assert!(!requests(|plugin, line| plugin.run_in_terminal(line, "n\ny"), ""));
+    assert!(!requests(|plugin, line| plugin.run_in_terminal(line, "y"), "--yes"));
+    assert!(!requests(Plugin::run, "") && requests(Plugin::run, "--noout"));
 }

@@ -145,6 +145,7 @@ impl Cacheable for PveCluster {
             (meta.generation, meta.deletion_timestamp.is_some(), cluster.maintenance_request())
         }
         gist(self) != gist(before)
+            || self.waived_in_maintenance() != before.waived_in_maintenance()
             || self.status != before.status
             || decode::check(self) != decode::check(before)
     }

@@ -328,7 +328,8 @@ codes! {
     // A caller may cast a code to its number. 79 was released for `Unrecognised`, which serde needs
     // last, so newer codes follow here.
     MaintenanceTooLong = 80: Warning, Other, [], [],
-        "A node has been in maintenance for more than an hour. Its problems are notified again.";
+        "A node has been in maintenance for more than an hour, or a guest or Ceph daemon is not back \
+         15 minutes after it. The node's problems are notified again.";
     GuestChangesLost: Critical, Other, [], [],
         "Databases that were changed apart have met, and pmxcfs has dropped changes to guests.";
     FileChangesLost: Critical, Other, [], [],

@@ -14,7 +14,6 @@ use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::Command;
-use std::time::Duration;
 
 use nix::sys::statvfs::statvfs;
 use pvecm_core::health::evidence::{LogLine, Server};
@@ -24,14 +23,13 @@ use pvecm_core::health::host::{
 use pvecm_core::net::host_files::{INTERFACES, NetworkFiles};
 
 use self::programs::Programs;
-use super::command::{output_within, run_within};
+use super::command::output_within;
 use super::netlink;
 use super::pmxcfs::RealPmxcfs;
 use super::services::{DAEMONS, has_failed, is_enabled, journalctl, name};
 use super::settings::RealSettings;
 use crate::ports::{HostSettings as _, Inspector, Source, Unit};
 
-const CEPH_TIMEOUT: Duration = Duration::from_secs(20);
 const DATABASE_DIRECTORY: &str = "/var/lib/pve-cluster";
 const UNIT_DIRECTORIES: [&str; 2] = ["/lib/systemd/system", "/etc/systemd/system"];
 /// A host counts as overloaded from this many waiting processes for each core.
@@ -160,16 +158,6 @@ impl Inspector for RealInspector {
             || Path::new("/run/systemd/shutdown/scheduled").exists()
     }
 
-    /// Proxmox VE's `cmd-safety` sends the same command, but for one service at a time.
-    fn ceph_objection(&self, kind: &str, ids: &[&str]) -> Option<String> {
-        // /var/lib/ceph keeps the directories of services that were removed long ago.
-        let ids: Vec<_> = ids.iter().filter(|id| is_active(&format!("ceph-{kind}@{id}"))).collect();
-        ids.first()?;
-        let mut command = Command::new("ceph");
-        command.args([kind, "ok-to-stop"]).args(ids);
-        run_within(command, CEPH_TIMEOUT).err().map(|error| error.to_string())
-    }
-
     fn ended_unit(&self, unit: Unit) -> Option<UnitState> {
         units::ended(name(unit))
     }
@@ -230,7 +218,7 @@ impl Inspector for RealInspector {
 }
 
 /// systemd keeps this link for as long as a unit starts, runs or stops.
-fn is_active(daemon: &str) -> bool {
+pub(super) fn is_active(daemon: &str) -> bool {
     Path::new(&format!("/run/systemd/units/invocation:{daemon}.service")).is_symlink()
 }
 

@@ -126,6 +126,11 @@ impl Inspections {
         self.running_guests.as_ref()
     }
 
+    /// Takes a list that is newer than the last inspection.
+    pub fn set_running_guests(&mut self, running: BTreeSet<u32>) {
+        self.running_guests = Some(running);
+    }
+
     /// The files on which the trials depend. `None` until the host has booted and was inspected.
     pub fn trial_inputs(&self) -> Option<&String> {
         self.trial_inputs.as_ref().filter(|_| self.has_booted && !self.are_inputs_old)

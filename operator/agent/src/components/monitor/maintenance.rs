@@ -1,41 +1,129 @@
-//! Answers the operator's task for this node's maintenance: asks Ceph, and tells HA.
+//! Does this node's part of its maintenance: asks Ceph, keeps `noout` on its OSDs, and tells HA.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pvecm_core::pve::ha::Evacuation;
-use pvecm_crds::maintenance::{CEPH_OBJECTS, MaintenanceAnswer, MaintenanceTask};
+use pvecm_crds::limited;
+use pvecm_crds::maintenance::{CephReport, CephTask, MaintenanceAnswer, MaintenanceTask};
 use tokio::time::Instant;
 
 use crate::components::env::Env;
+use crate::host::ceph::noout::{self, Goal};
+use crate::host::ceph::query::{self, CephError};
 use crate::host::job::Job;
 use crate::ports::{Host, Source};
 
+/// The pause between two rounds while the operator waits for an answer, and otherwise.
 const INTERVAL: Duration = Duration::from_secs(3);
+const IDLE_INTERVAL: Duration = Duration::from_secs(10);
+/// An OSD that is still down after this time has failed, and Ceph should replace it.
+const OSD_STARTS_WITHIN: Duration = Duration::from_mins(15);
+/// A server that stays silent for this long will not end the maintenance.
+const SERVER_RETURNS_WITHIN: Duration = Duration::from_hours(1);
 
-/// The last answer and the next one.
+/// What the operator wants from this node.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Request {
+    /// The agent has received its PveHost. The other fields say nothing without it.
+    is_known: bool,
+    is_paused: bool,
+    task: Option<MaintenanceTask>,
+    ceph: Option<CephTask>,
+}
+
+impl Request {
+    fn of(env: &Env) -> Self {
+        let claim = env.api.cluster();
+        Self {
+            is_known: env.api.host().is_some() || !env.api.has_server(),
+            is_paused: env.api.host().is_some_and(|it| it.spec.paused),
+            task: claim.and_then(|claim| claim.maintenance),
+            ceph: claim.and_then(|claim| claim.maintenance_ceph),
+        }
+    }
+
+    const fn is_active(self) -> bool {
+        self.task.is_some() || self.ceph.is_some()
+    }
+
+    const fn is_return(self) -> bool {
+        matches!(self.task, Some(MaintenanceTask::Return | MaintenanceTask::ReturnToHa))
+    }
+
+    fn sets_noout(self) -> bool {
+        self.ceph.is_some_and(|ceph| ceph.sets_noout)
+    }
+
+    /// `age` is the time since the request changed or the agent started.
+    fn goal(self, age: Duration) -> Goal {
+        if !self.is_known && age < SERVER_RETURNS_WITHIN {
+            Goal::ClearAfterBoot
+        } else if !self.sets_noout() || self.is_return() && age >= OSD_STARTS_WITHIN {
+            Goal::Clear
+        } else if self.is_return() {
+            Goal::ClearWhenUp
+        } else if self.is_paused {
+            Goal::Keep
+        } else {
+            Goal::Set
+        }
+    }
+}
+
+/// The result of one round.
+#[derive(Debug)]
+struct Round {
+    request: Request,
+    answer: Option<MaintenanceAnswer>,
+    ceph: Option<CephReport>,
+    running_guests: Option<BTreeSet<u32>>,
+    ended: Option<Instant>,
+}
+
+/// The last round and the next one. Rounds are jobs, because `ceph` can hang.
 #[derive(Debug, Default)]
 pub(super) struct MaintenanceWork {
-    answer: Option<MaintenanceAnswer>,
-    job: Job<MaintenanceAnswer>,
-    started: Option<Instant>,
+    last: Option<Round>,
+    job: Job<Round>,
+    /// The present request, and when it arrived.
+    request: Option<(Request, Instant)>,
+    has_flags: bool,
 }
 
 impl MaintenanceWork {
-    pub fn update(&mut self, env: &Env) {
-        let task = env.api.cluster().and_then(|claim| claim.maintenance);
-        self.answer =
-            self.job.collect().or_else(|| self.answer.take()).filter(|it| Some(it.task) == task);
-        let is_due =
-            self.answer.is_none() || self.started.is_none_or(|at| at.elapsed() >= INTERVAL);
-        let Some(task) = task.filter(|_| is_due && !self.job.is_running()) else { return };
-        self.started = Some(Instant::now());
-        let host = env.host.clone();
-        let is_paused = env.api.host().is_some_and(|it| it.spec.paused);
-        self.job.start(&env.host, async move { answer(&host, task, is_paused) });
+    /// Returns the running guests when a round has ended. The operator records them with the answer, so
+    /// they must not be older than that.
+    pub fn update(&mut self, env: &Env) -> Option<BTreeSet<u32>> {
+        let request = Request::of(env);
+        let finished = self.job.collect();
+        if finished.is_some() || self.request.is_none() {
+            self.has_flags = noout::may_be_set(&env.host);
+        }
+        if let Some(round) = finished {
+            self.last = Some(Round { ended: Some(Instant::now()), ..round });
+        }
+        self.last.take_if(|last| last.request.task != request.task);
+        self.request.take_if(|(known, _)| *known != request);
+        let (_, arrived) = *self.request.get_or_insert_with(|| (request, Instant::now()));
+        let pause = if request.task.is_some() { INTERVAL } else { IDLE_INTERVAL };
+        let is_current = self.last.as_ref().is_some_and(|last| {
+            last.request == request && last.ended.is_some_and(|at| at.elapsed() < pause)
+        });
+        if (request.is_active() || self.has_flags) && !is_current && !self.job.is_running() {
+            let goal = request.goal(arrived.elapsed());
+            self.job.start(&env.host, round(env.host.clone(), request, goal));
+        }
+        self.last.as_mut()?.running_guests.take()
     }
 
     pub fn answer(&self) -> Option<MaintenanceAnswer> {
-        self.answer.clone()
+        self.last.as_ref()?.answer.clone()
+    }
+
+    pub fn ceph(&self) -> Option<CephReport> {
+        self.request.filter(|(request, _)| request.is_active())?;
+        self.last.as_ref()?.ceph.clone()
     }
 
     pub async fn ended(&self) {
@@ -44,14 +132,47 @@ impl MaintenanceWork {
 }
 
 /// Ceph is asked last, because the administrator may overrule its objection.
-fn answer(host: &Host, task: MaintenanceTask, is_paused: bool) -> MaintenanceAnswer {
-    let own = obstacle(host, task, is_paused);
-    let goes_down = matches!(task, MaintenanceTask::Check | MaintenanceTask::Evacuate);
-    let objection =
-        if own.is_none() && goes_down { ceph(host, &host.machine.hostname()) } else { None };
-    let mut answer = MaintenanceAnswer::new(task, own.as_deref().or(objection.as_deref()));
-    answer.ceph_objects = answer.obstacle.is_some().then_some(objection.is_some());
-    answer
+async fn round(host: Host, request: Request, goal: Goal) -> Round {
+    let own = request.task.and_then(|task| obstacle(&host, task, request.is_paused));
+    let is_listed = request.ceph.is_some_and(|ceph| ceph.lists_daemons);
+    let has_ceph = is_listed || !query::own_daemons(&host).is_empty();
+    let mut ceph = None;
+    if own.is_none() && request.is_active() && has_ceph {
+        let mut report = CephReport::default();
+        let failure = ask_ceph(&host, request, goal, &mut report).await.err();
+        report.objection = failure.map(|error| limited(&error.to_string()));
+        ceph = Some(report);
+    } else if goal != Goal::Set
+        && let Err(error) = noout::apply(&host, goal)
+    {
+        tracing::warn!(%error, "cannot clear Ceph's flag noout yet");
+    }
+    let answer = request.task.map(|task| {
+        // A node that is back holds back no change, whatever Ceph says.
+        let objection = ceph.as_ref().filter(|_| !request.is_return());
+        let objection = objection.and_then(|report| report.objection.as_deref());
+        let mut answer = MaintenanceAnswer::new(task, own.as_deref().or(objection));
+        answer.ceph_objects = answer.obstacle.is_some().then_some(objection.is_some());
+        answer
+    });
+    Round { request, answer, ceph, running_guests: host.guests.running_guests(), ended: None }
+}
+
+/// The daemons are reported only with their flags in order, so no maintenance ends with a flag left.
+async fn ask_ceph(
+    host: &Host,
+    request: Request,
+    goal: Goal,
+    report: &mut CephReport,
+) -> Result<(), CephError> {
+    let daemons = request.task.map(|_| query::daemons_up(host)).transpose()?;
+    let flagged = noout::apply(host, goal)?;
+    report.daemons = daemons.map(|up| up.into_iter().take(4096).collect());
+    report.noout_osds = request.sets_noout().then(|| flagged.into_iter().take(256).collect());
+    if goal == Goal::Keep {
+        return Err(CephError::Paused(host.machine.hostname()));
+    }
+    if request.is_return() { Ok(()) } else { query::check_stop(host).await }
 }
 
 fn obstacle(host: &Host, task: MaintenanceTask, is_paused: bool) -> Option<String> {
@@ -73,18 +194,6 @@ fn obstacle(host: &Host, task: MaintenanceTask, is_paused: bool) -> Option<Strin
         MaintenanceTask::ReturnToHa => transition().or_else(|| tell_ha(false)),
         _ => Some(format!("the agent of {name} is too old")),
     }
-}
-
-/// A manager has no such check.
-fn ceph(host: &Host, name: &str) -> Option<String> {
-    let services = host.machine.ceph_services();
-    ["mon", "osd", "mds"].into_iter().find_map(|kind| {
-        let ids: Vec<&str> =
-            services.iter().filter_map(|it| it.strip_prefix(kind)?.strip_prefix('.')).collect();
-        ids.first()?;
-        let why = host.inspector.ceph_objection(kind, &ids)?;
-        Some(format!("{CEPH_OBJECTS} {kind} {} of {name}: {why}", ids.join(", ")))
-    })
 }
 
 /// The LRM reports the mode before the node is empty, so this waits for the resources themselves.
@@ -113,6 +222,37 @@ mod tests {
         for task in [MaintenanceTask::Evacuate, MaintenanceTask::ReturnToHa] {
             assert!(obstacle(&FakeHost::fresh().host(), task, true).unwrap().contains("is paused"));
         }
+    }
+
+    fn request(task: Option<MaintenanceTask>) -> Request {
+        let mut ceph = CephTask::default();
+        ceph.sets_noout = true;
+        Request { is_known: true, is_paused: false, task, ceph: Some(ceph) }
+    }
+
+    #[test]
+    fn no_flag_is_kept_forever_for_a_failed_osd_or_a_silent_server() {
+        let goals =
+            |request: Request| [0, 15, 60].map(|age| request.goal(Duration::from_mins(age)));
+        assert_eq!(goals(request(None)), [Goal::Set; 3]);
+        assert_eq!(goals(Request { ceph: None, ..request(None) }), [Goal::Clear; 3]);
+        let returns = request(Some(MaintenanceTask::Return));
+        assert_eq!(goals(returns), [Goal::ClearWhenUp, Goal::Clear, Goal::Clear]);
+        let silent = Request::default();
+        assert_eq!(goals(silent), [Goal::ClearAfterBoot, Goal::ClearAfterBoot, Goal::Clear]);
+    }
+
+    #[tokio::test]
+    async fn a_hanging_ceph_keeps_a_node_up_and_reports_no_daemon_while_a_flag_may_be_left() {
+        let fake = FakeHost::fresh();
+        fake.start_osd();
+        fake.world().ceph.hangs_at = Some("ok-to-stop");
+        let check = round(fake.host(), request(Some(MaintenanceTask::Check)), Goal::Set).await;
+        assert!(check.answer.unwrap().is_ceph_objection());
+        fake.world().ceph.hangs_at = Some("unset-group");
+        let returns = request(Some(MaintenanceTask::Return));
+        let back = round(fake.host(), returns, Goal::ClearWhenUp).await;
+        assert_eq!((back.answer.unwrap().obstacle, back.ceph.unwrap().daemons), (None, None));
     }
 
     #[test]

@@ -142,7 +142,9 @@ impl Monitors {
         }
         self.tests.update(env, self.inspections.current(), in_stage);
         self.outages.update(env, in_stage);
-        self.maintenance.update(env);
+        if let Some(running) = self.maintenance.update(env) {
+            self.inspections.set_running_guests(running);
+        }
         self.history.update(env, in_stage, self.poller.stamp());
         if !env.api.is_witness() {
             let facts = HostFacts::new(
@@ -238,6 +240,7 @@ impl Monitors {
         health.trial_results = crate::host::trials::table_rows(&env.state, self.trials.report());
         health.rehearsals = Some(self.rehearsals.report());
         health.maintenance = self.maintenance.answer();
+        health.maintenance_ceph = self.maintenance.ceph();
         health.running_guests = self.inspections.running_guests().map(|ids| {
             ids.iter()
                 .filter_map(|id| i32::try_from(*id).ok().filter(|id| *id > 0))

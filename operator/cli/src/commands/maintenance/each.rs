@@ -2,20 +2,27 @@
 
 use std::io::{IsTerminal as _, stdin, stdout};
 
+use anyhow::Context as _;
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::MaintenanceState;
 use serde_json::json;
 
+use super::guests::{self, Leaving};
+use super::node_command::{NodeCommand, Placeholders};
 use super::own_node;
-use super::permission::{Flags, Gate, REMAINING};
+use super::permission::{Flags, Gate};
+use super::run_state::{self, REMAINING};
 use super::turn::Turn;
 use crate::commands::spec::nodes::host_of;
 use crate::connection::{Connection, node_server};
 use crate::dialogue::user;
 use crate::exit::{Refusal, refuse};
-use crate::output::render::affected::{RunningGuests, guests_on};
+use crate::output::render::affected::guests_on;
 use crate::output::{self, Text, Tone};
+use crate::source::live::{self, ClusterSnapshot};
+
+const NOOUT_QUESTION: &str = "Set Ceph's flag noout on each node's OSDs until they are back?";
 
 /// The arguments of `maintenance each`.
 #[derive(Debug, clap::Args)]
@@ -27,6 +34,12 @@ pub struct Args {
     /// Put each node into the maintenance mode of HA, and wait until HA has moved its guests.
     #[arg(long)]
     ha: bool,
+    /// Run this command first, and stop if a guest still runs on the node. `{target}` stands for another node.
+    #[arg(long, value_name = "COMMAND", value_parser = words)]
+    drain: Option<Words>,
+    /// Keep Ceph from moving data: set `noout` on each node's OSDs until they are back. A terminal is asked.
+    #[arg(long)]
+    noout: bool,
     /// Go on although Ceph cannot do without a node.
     #[arg(long)]
     ignore_ceph: bool,
@@ -36,7 +49,7 @@ pub struct Args {
     /// Forget a run that was interrupted, and start again.
     #[arg(long, conflicts_with = "resume")]
     restart: bool,
-    /// Show each node's command and running guests, and run nothing.
+    /// Show each node's commands and what happens to its guests, and run nothing.
     #[arg(long)]
     dry_run: bool,
     /// Do not show that plan and ask. Without a terminal, the command never does.
@@ -49,56 +62,136 @@ pub struct Args {
     command: Vec<String>,
 }
 
+/// A command that was given as one argument.
+#[derive(Debug, Clone)]
+struct Words(Vec<String>);
+
+fn words(line: &str) -> anyhow::Result<Words> {
+    let words = shlex::split(line).context("a quotation mark is not closed")?;
+    anyhow::ensure!(!words.is_empty(), "the command is empty");
+    anyhow::ensure!(
+        !words.iter().any(|word| ["&&", "||", ";", "|"].contains(&word.as_str())),
+        "no shell runs this command; put the part for the node or for `sh -c` in quotation marks"
+    );
+    Ok(Words(words))
+}
+
+impl Args {
+    const fn leaving(&self) -> Leaving {
+        match (&self.drain, self.ha) {
+            (Some(_), _) => Leaving::ByDrain,
+            (None, true) => Leaving::ByHa,
+            (None, false) => Leaving::Never,
+        }
+    }
+}
+
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<()> {
-    let gate =
-        Gate { ignores_ceph: args.ignore_ceph, ..Gate::open(connection, &args.flags).await? };
-    let snapshot = gate.retry(|| gate.editor.snapshot()).await?;
-    let nodes = nodes_in_order(args, &snapshot.cluster)?;
+    let mut gate = Gate::open(connection, &args.flags).await?;
+    gate.ignores_ceph = args.ignore_ceph;
+    let snapshot = gate.snapshot().await?;
+    let mut nodes = nodes_in_order(args, &snapshot.cluster)?;
     require_no_other_run(args, &snapshot.cluster)?;
     let is_server_here = node_server::local_port(&connection.config()?).is_some();
-    let mut turns = Vec::new();
-    for node in &nodes {
-        let host = host_of(&snapshot.cluster.spec, node)?;
-        let mut turn = Turn::prepare(&gate, node, host, &args.command, is_server_here).await?;
-        if own_node::is_member(&snapshot) {
-            turn.trust_host_key(&args.command);
-        }
-        turns.push(turn);
-    }
-    turns.sort_by_key(|turn| turn.is_own);
+    let own = own_node::name(&snapshot).filter(|_| is_server_here);
+    nodes.sort_by_key(|node| own.as_ref() == Some(node));
+    let has_osds = nodes.iter().any(|node| guests::has_osds(&snapshot, node));
     // A script of an earlier release has no --yes, and a question in its log would block it unseen.
     let asks = !args.yes && stdin().is_terminal() && stdout().is_terminal();
+    let turns = prepare(args, &snapshot, &nodes, own.as_deref())?;
     if args.dry_run || asks {
-        output::show(&plan(&gate.editor.name, &turns, &snapshot.running_guests(), args.ha))?;
+        output::show(&plan(args, &snapshot, &turns, has_osds))?;
     }
     if args.dry_run {
         return Ok(());
     }
+    gate.sets_noout =
+        args.noout || asks && has_osds && user::confirm(NOOUT_QUESTION)? == Some(true);
     user::require_consent(!asks, "Run these commands?")?;
     take_turns(args, &gate, &turns).await
 }
 
-fn plan(cluster: &str, turns: &[Turn<'_>], running: &RunningGuests, moves_ha_guests: bool) -> Text {
-    let row = |turn: &Turn<'_>| {
-        [turn.node.to_owned(), turn.command_line(), guests_on(running, &turn.host)]
-    };
+/// Fills in the commands of all nodes, so that none runs if a later one lacks a value.
+fn prepare<'a>(
+    args: &Args,
+    snapshot: &ClusterSnapshot,
+    nodes: &'a [String],
+    own: Option<&str>,
+) -> anyhow::Result<Vec<Turn<'a>>> {
+    let is_member = own_node::name(snapshot).is_some();
+    let online = guests::online_nodes(snapshot);
+    let mut turns = Vec::new();
+    for node in nodes {
+        let host = host_of(&snapshot.cluster.spec, node)?;
+        let object = snapshot.hosts.values().find(|it| it.name_any() == host);
+        let values =
+            Placeholders { node, address: object.and_then(live::management_address), target: None };
+        let drain = match &args.drain {
+            Some(Words(template)) => {
+                let Some(target) = target(node, nodes, &online) else {
+                    refuse!("no other node is online to take the guests of {node}")
+                };
+                let values = Placeholders { target: Some(target), ..values };
+                Some(NodeCommand::new(template, values, is_member)?)
+            }
+            None => None,
+        };
+        let command = NodeCommand::new(&args.command, values, is_member)?;
+        turns.push(Turn { node, host, drain, command, is_own: own == Some(node) });
+    }
+    Ok(turns)
+}
+
+/// The node that gets a node's guests: the one before it, which is upgraded and has just been emptied.
+/// A guest cannot always migrate to an older QEMU.
+fn target<'a>(node: &str, run: &'a [String], online: &[&'a str]) -> Option<&'a str> {
+    let outside = online.iter().copied().filter(|name| !run.iter().any(|it| it == name));
+    let inside = run.iter().map(String::as_str).filter(|it| *it == node || online.contains(it));
+    let order: Vec<&str> = outside.chain(inside).collect();
+    let at = order.iter().position(|it| *it == node)?;
+    order.get(at.checked_sub(1).unwrap_or(1)).copied()
+}
+
+fn plan(args: &Args, snapshot: &ClusterSnapshot, turns: &[Turn<'_>], has_osds: bool) -> Text {
+    let running = snapshot.running_guests();
+    let mut rows = Vec::new();
+    for turn in turns {
+        let mut guests = guests_on(&running, &turn.host);
+        for command in turn.drain.iter().chain([&turn.command]) {
+            rows.push([turn.node.to_owned(), command.line(), std::mem::take(&mut guests)]);
+        }
+    }
     let mut text = Text::default();
-    text.verdict(
-        cluster,
-        Tone::Progress,
-        "one node at a time, each after the last is healthy again",
-    );
-    text.table(["NODE", "COMMAND", "RUNNING GUESTS"], &turns.iter().map(row).collect::<Vec<_>>());
-    text.line(if moves_ha_guests {
-        "HA first moves its own guests away. A reboot shuts down the other guests of the node."
-    } else {
-        "A reboot shuts down the node's guests. Migrate them first, or pass --ha for those of HA."
+    let order = "one node at a time, each after the last is healthy again";
+    text.verdict(snapshot.cluster.name_any(), Tone::Progress, order);
+    text.table(["NODE", "COMMAND", "RUNNING GUESTS"], &rows);
+    for turn in turns {
+        for effect in guests::effects(snapshot, turn.node, args.leaving()) {
+            text.line(effect);
+        }
+    }
+    text.line(match args.leaving() {
+        Leaving::ByDrain => "The second command of a node runs only if no guest is left there.",
+        Leaving::ByHa => "HA first moves its own guests away. To move the others, pass --drain.",
+        Leaving::Never => {
+            "A reboot shuts down the node's guests. To move them first, pass --drain."
+        }
     });
+    if has_osds {
+        text.line(if args.noout {
+            "Each node's OSDs get Ceph's flag noout until they are back."
+        } else {
+            "Without --noout, Ceph moves the data of a node that is down for ten minutes."
+        });
+    }
     text
 }
 
 fn require_no_other_run(args: &Args, cluster: &PveCluster) -> anyhow::Result<()> {
     match cluster.annotations().get(REMAINING) {
+        Some(left) if !args.resume && !args.restart && left.is_empty() => refuse!(
+            "another run has not seen its last node return; to end that run, add --resume or --restart"
+        ),
         Some(left) if !args.resume && !args.restart => refuse!(
             "another run has not ended (remaining: {left}); if it was interrupted, add --resume or --restart"
         ),
@@ -129,7 +222,12 @@ async fn take_turns(args: &Args, gate: &Gate, turns: &[Turn<'_>]) -> anyhow::Res
         gate.end(node).await?;
     }
     for (at, turn) in turns.iter().enumerate() {
-        if let Err(error) = turn.take(kept == Some(&nodes[at]), args.ha, &nodes[at + 1..]).await {
+        // The earlier turns may have moved guests here, and a script has seen no plan.
+        let effects = guests::effects(&gate.snapshot().await?, turn.node, args.leaving());
+        effects.into_iter().try_for_each(output::say)?;
+        if let Err(error) =
+            turn.take(gate, kept == Some(&nodes[at]), args.ha, &nodes[at + 1..]).await
+        {
             let why: Refusal = error.downcast()?;
             refuse!("{why}. When that is fixed, run the command again with --resume.");
         }
@@ -137,17 +235,40 @@ async fn take_turns(args: &Args, gate: &Gate, turns: &[Turn<'_>]) -> anyhow::Res
     if turns.iter().any(|turn| turn.is_own) {
         own_node::forget()?;
     }
-    output::say("all nodes are done and healthy")?;
-    gate.annotate(|_| Ok(json!({REMAINING: null}))).await
+    run_state::finish(gate).await
 }
 
+/// A node that is declared away or dead has no turn, unless `--nodes` names it.
 fn nodes_in_order(args: &Args, cluster: &PveCluster) -> anyhow::Result<Vec<String>> {
-    match cluster.annotations().get(REMAINING) {
-        Some(left) if args.resume => Ok(left.split_terminator(',').map(str::to_owned).collect()),
+    let mut nodes: Vec<String> = match cluster.annotations().get(REMAINING) {
+        Some(left) if args.resume => left.split_terminator(',').map(str::to_owned).collect(),
         None if args.resume => refuse!("no run was interrupted; leave out --resume"),
-        _ if args.nodes.is_empty() => {
-            Ok(cluster.spec.nodes.iter().map(|node| node.name.clone()).collect())
+        _ if args.nodes.is_empty() => cluster.spec.nodes.iter().map(|it| it.name.clone()).collect(),
+        _ => return Ok(args.nodes.clone()),
+    };
+    let members = cluster.status.iter().flat_map(|status| &status.nodes);
+    for absent in members.filter(|node| node.absence.is_some() && !node.online) {
+        if let Some(at) = nodes.iter().position(|node| *node == absent.name) {
+            output::note(format!("{} is declared away or dead, and is left out", nodes.remove(at)));
         }
-        _ => Ok(args.nodes.clone()),
+    }
+    Ok(nodes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn guests_go_to_the_node_that_was_maintained_last() {
+        let targets = |run: &[&str], online: &[&str]| {
+            let run: Vec<String> = run.iter().map(ToString::to_string).collect();
+            let each = run.iter().map(|node| target(node, &run, online).unwrap_or("none"));
+            each.collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!(targets(&["n1", "n2", "n3"], &["n1", "n2", "n3"]), "n2 n1 n2");
+        assert_eq!(targets(&["n3", "n1"], &["n1", "n2", "n3"]), "n2 n3", "after --resume");
+        assert_eq!(targets(&["n1", "n2", "n3"], &["n1", "n3"]), "n3 n1 n1");
+        assert_eq!(targets(&["n1"], &["n1"]), "none");
     }
 }

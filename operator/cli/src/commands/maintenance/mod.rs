@@ -1,8 +1,12 @@
 //! `kubectl pvecm maintenance begin|end|each`: the permission for one node to go down.
 
+mod drain;
 mod each;
+pub mod guests;
+mod node_command;
 mod own_node;
 mod permission;
+mod run_state;
 mod turn;
 
 pub use self::permission::{Flags, Gate};
@@ -22,18 +26,27 @@ pub enum Command {
         /// Put the node into the maintenance mode of HA, and wait until HA has moved its guests.
         #[arg(long)]
         ha: bool,
+        /// Keep Ceph from moving data: set `noout` on the node's OSDs until they are back.
+        #[arg(long)]
+        noout: bool,
         /// Go on although Ceph cannot do without the node.
         #[arg(long)]
         ignore_ceph: bool,
         #[command(flatten)]
         flags: Flags,
     },
-    /// Give the permission back, and wait until the node is healthy.
-    End(Flags),
+    /// Give the permission back, and wait until the node, the guests and Ceph's daemons are back.
+    End {
+        /// Do not wait for these guests or Ceph daemons, such as `100,osd.3`.
+        #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
+        without: Vec<String>,
+        #[command(flatten)]
+        flags: Flags,
+    },
     /// Run a command for one node after the other, each with the permission to go down.
     ///
-    /// Waits until each node is healthy again, and stops at the first that is not or whose command
-    /// fails. Exit code 255, which ssh gives when its host reboots, counts as success if the node boots.
+    /// Waits until each node, the guests and Ceph's daemons are back, and stops if one is not or a
+    /// command fails. Exit code 255, which ssh gives when its host reboots, counts as success if the node boots.
     Each(each::Args),
     /// End a run of `each` that has rebooted this node. For the server's unit.
     #[command(hide = true)]
@@ -43,12 +56,17 @@ pub enum Command {
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         match self {
-            Self::Begin { node, ha, ignore_ceph, flags } => {
-                let gate =
-                    Gate { ignores_ceph: ignore_ceph, ..Gate::open(connection, &flags).await? };
-                gate.begin_at_once(&node, ha).await?;
+            Self::Begin { node, ha, noout, ignore_ceph, flags } => {
+                let gate = Gate {
+                    ignores_ceph: ignore_ceph,
+                    sets_noout: noout,
+                    ..Gate::open(connection, &flags).await?
+                };
+                Box::pin(gate.begin_at_once(&node, ha)).await?;
             }
-            Self::End(flags) => Gate::open(connection, &flags).await?.end_current().await?,
+            Self::End { without, flags } => {
+                Gate::open(connection, &flags).await?.end_current(&without).await?;
+            }
             Self::AfterBoot(flags) => own_node::finish(connection, flags).await?,
             Self::Each(args) => Box::pin(each::run(&args, connection)).await?,
         }

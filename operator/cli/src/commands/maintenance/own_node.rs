@@ -1,20 +1,23 @@
 //! Lets `maintenance each` survive the reboot of the node that it runs on.
 //!
 //! That node's turn is the last, so the administrator's command never has to run unattended. After the
-//! boot, a unit of the server only gives the permission back, and ends the run.
+//! boot, a unit of the server only gives the permission back, and ends the run when everything is back.
 
 use std::fs::{self, File};
 use std::io::Write as _;
 
 use anyhow::Context as _;
 use kube::ResourceExt as _;
+use pvecm_crds::PveHost;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::permission::{Flags, Gate, REMAINING};
+use super::permission::{Flags, Gate};
+use super::run_state::{self, REMAINING};
 use crate::connection::Connection;
+use crate::exit::Refusal;
 use crate::output;
-use crate::source::live::ClusterSnapshot;
+use crate::source::live::{self, ClusterSnapshot};
 
 const RECORD: &str = "/var/lib/pvecm-server/maintenance.json";
 
@@ -33,14 +36,16 @@ fn boot_id() -> String {
 }
 
 /// Whether an agent with this boot ID runs on this machine. Another cluster may have a node of its name.
-pub fn is_this_boot(reported: &str) -> bool {
+fn is_this_boot(reported: &str) -> bool {
     reported == boot_id()
 }
 
-/// Whether this machine is a node of the cluster.
-pub fn is_member(snapshot: &ClusterSnapshot) -> bool {
-    let statuses = snapshot.hosts.values().filter_map(|host| host.status.as_ref());
-    statuses.filter_map(|status| status.boot_id.as_deref()).any(is_this_boot)
+/// The name of this machine, if it is a node of the cluster.
+pub fn name(snapshot: &ClusterSnapshot) -> Option<String> {
+    let is_this = |host: &&PveHost| {
+        host.status.as_ref().and_then(|status| status.boot_id.as_deref()).is_some_and(is_this_boot)
+    };
+    snapshot.hosts.values().find(is_this).map(live::node_name)
 }
 
 /// Call before the command for this node runs.
@@ -57,7 +62,8 @@ pub fn remember(gate: &Gate, node: &str) -> anyhow::Result<()> {
         File::create(RECORD).and_then(|mut file| file.write_all(&bytes).and(file.sync_all()));
     written.with_context(|| format!("cannot write {RECORD}"))?;
     output::say(format!(
-        "This command runs on {node}. If {node} reboots, the server ends the maintenance by itself afterwards."
+        "This command runs on {node}. If {node} reboots, the server ends the maintenance by itself afterwards. \
+         `kubectl pvecm status` then names a guest or Ceph daemon that is not back."
     ))
 }
 
@@ -81,19 +87,19 @@ pub async fn finish(connection: &Connection, mut flags: Flags) -> anyhow::Result
             .await?;
     let cluster = gate.cluster().await?;
     // Anything else belongs to a later run.
-    if cluster
-        .annotations()
-        .get(REMAINING)
-        .is_some_and(|left| left.is_empty() || *left == turn.node)
-    {
-        gate.withdraw(&turn.node).await?;
-        gate.annotate(|_| Ok(json!({REMAINING: null}))).await?;
-        output::say(format!(
-            "{} has rebooted; its maintenance ends when it is healthy",
-            turn.node
-        ))?;
+    let remaining = cluster.annotations().get(REMAINING);
+    if !remaining.is_some_and(|left| left.is_empty() || *left == turn.node) {
+        return forget();
     }
-    forget()
+    gate.annotate(|_| Ok(json!({REMAINING: ""}))).await?;
+    gate.withdraw(&turn.node).await?;
+    forget()?;
+    output::say(format!("{} has rebooted; its maintenance ends when it is healthy", turn.node))?;
+    match gate.await_return(&turn.node).await {
+        Ok(()) => run_state::finish(&gate).await,
+        // The run stays open for --resume. After a failure, systemd would start this unit again.
+        Err(error) => output::say(error.downcast::<Refusal>()?.0),
+    }
 }
 
 #[cfg(test)]

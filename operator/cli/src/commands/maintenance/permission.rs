@@ -1,18 +1,21 @@
 //! Requests the permission through the annotations of the `PveCluster`, and follows the operator's answer.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use kube::api::Patch;
 use kube::{Api, ResourceExt as _};
-use pvecm_core::pve::references::ReferenceKind;
+use pvecm_core::rollout::maintenance::comeback::CEPH;
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::{
     HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState, NODE_ANNOTATION,
+    NOOUT_ANNOTATION, WITHOUT_ANNOTATION,
 };
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
+use super::guests::{self, Leaving, comma_list};
 use crate::commands::spec::nodes::host_of;
 use crate::connection::field_owner::own_patch;
 use crate::connection::{Connection, completion};
@@ -21,9 +24,7 @@ use crate::dialogue::wait;
 use crate::exit::{Refusal, refuse};
 use crate::input::{duration, object_name};
 use crate::output::{self, interruption};
-
-/// The annotation with the nodes whose command has not succeeded yet. It exists until the run has ended.
-pub const REMAINING: &str = "pvecm.io/maintenance-remaining";
+use crate::source::live::ClusterSnapshot;
 
 /// The flags of all `maintenance` commands.
 #[derive(Debug, clap::Args)]
@@ -43,6 +44,8 @@ pub struct Gate {
     pub timeout: Duration,
     /// An objection of Ceph does not count.
     pub ignores_ceph: bool,
+    /// The node's OSDs get Ceph's flag `noout`.
+    pub sets_noout: bool,
 }
 
 impl Gate {
@@ -54,7 +57,7 @@ impl Gate {
     }
 
     pub const fn new(editor: Editor, flags: &Flags) -> Self {
-        Self { editor, timeout: flags.timeout, ignores_ceph: false }
+        Self { editor, timeout: flags.timeout, ignores_ceph: false, sets_noout: false }
     }
 
     /// Repeats a request while the API server is down. It may run on the node, or in one of its guests.
@@ -67,6 +70,10 @@ impl Gate {
 
     pub async fn cluster(&self) -> anyhow::Result<PveCluster> {
         self.retry(|| self.editor.cluster()).await
+    }
+
+    pub async fn snapshot(&self) -> anyhow::Result<ClusterSnapshot> {
+        Box::pin(self.retry(|| self.editor.snapshot())).await
     }
 
     pub fn end_command(&self) -> String {
@@ -94,6 +101,10 @@ impl Gate {
 
     /// Gets the permission, or ends the command at the first refusal.
     pub async fn begin_at_once(&self, node: &str, moves_ha_guests: bool) -> anyhow::Result<()> {
+        let snapshot = self.snapshot().await?;
+        host_of(&snapshot.cluster.spec, node)?;
+        let leaving = if moves_ha_guests { Leaving::ByHa } else { Leaving::Never };
+        guests::effects(&snapshot, node, leaving).into_iter().for_each(output::note);
         self.begin(node, moves_ha_guests, Duration::ZERO).await?;
         output::say(format!("{node} may go down. Afterwards run `{}`", self.end_command()))
     }
@@ -121,6 +132,8 @@ impl Gate {
                 NODE_ANNOTATION: node,
                 HA_ANNOTATION: moves_ha_guests.then_some("true"),
                 IGNORE_CEPH_ANNOTATION: self.ignores_ceph.then_some("true"),
+                NOOUT_ANNOTATION: self.sets_noout.then_some("true"),
+                WITHOUT_ANNOTATION: null,
             })),
         })
         .await?;
@@ -147,7 +160,7 @@ impl Gate {
 
     /// Whether the operator has passed on an agent's answer that Ceph objects.
     async fn is_ceph_objection(&self, refusal: &str) -> anyhow::Result<bool> {
-        let snapshot = self.retry(|| self.editor.snapshot()).await?;
+        let snapshot = self.snapshot().await?;
         let reports =
             snapshot.hosts.values().filter_map(|host| host.status.as_ref()?.health.as_ref());
         let mut answers = reports.filter_map(|health| health.maintenance.as_ref());
@@ -155,12 +168,16 @@ impl Gate {
     }
 
     async fn mention_noout(&self, node: &str) -> anyhow::Result<()> {
-        let snapshot = self.retry(|| self.editor.snapshot()).await?;
-        let observed = snapshot.observed();
-        let mut references =
-            observed.hosts.values().filter(|it| it.hostname == node).flat_map(|it| &it.references);
-        if references.any(|it| it.kind == ReferenceKind::CephService && it.name.starts_with("osd"))
-        {
+        let snapshot = self.snapshot().await?;
+        let held = snapshot.cluster.maintenance();
+        if let Some(osds) = held.map(|it| &it.noout_osds).filter(|osds| !osds.is_empty()) {
+            return output::say(format!("{node}: noout is set on {}", osds.join(", ")));
+        }
+        // An operator or agent of an earlier release ignores the request. The OSDs may also have had the flag.
+        let health = snapshot.hosts.values().filter_map(|it| it.status.as_ref()?.health.as_ref());
+        let mut reports = health.filter_map(|health| health.maintenance_ceph.as_ref());
+        let is_answered = reports.any(|it| it.noout_osds.is_some());
+        if guests::has_osds(&snapshot, node) && !is_answered {
             output::note(format!(
                 "Ceph moves the data of {node} to other OSDs after ten minutes. To prevent that, run `ceph osd \
                  set noout` now, and `ceph osd unset noout` afterwards."
@@ -169,19 +186,64 @@ impl Gate {
         Ok(())
     }
 
-    /// Like [`Self::end`], for whichever node is in maintenance.
-    pub async fn end_current(&self) -> anyhow::Result<()> {
+    /// Waits until the operator would give the present permission again. Otherwise says why it would not.
+    pub async fn present_objection(&self) -> anyhow::Result<Option<Refusal>> {
+        let decided = self.follow(|now| match now {
+            Some(it) if it.state == MaintenanceState::Granted => {
+                it.message.is_empty().then_some(Ok(()))
+            }
+            _ => Some(Err(Refusal("its maintenance was ended meanwhile".to_owned()))),
+        });
+        Ok(decided.await?.err())
+    }
+
+    /// Like [`Self::end`], for whichever node is in maintenance. The guests and daemons in `without` are
+    /// not waited for.
+    pub async fn end_current(&self, without: &[String]) -> anyhow::Result<()> {
         let cluster = self.cluster().await?;
         let node = cluster.maintenance_request().or_else(|| Some(&cluster.maintenance()?.node));
-        self.end(node.context("no node is in maintenance")?).await
+        let node = node.context("no node is in maintenance")?;
+        if !without.is_empty() {
+            require_recorded(&cluster, without)?;
+            let mut waived = cluster.waived_in_maintenance();
+            waived.extend(without.iter().cloned());
+            self.annotate(|_| Ok(json!({WITHOUT_ANNOTATION: comma_list(&waived)}))).await?;
+        }
+        self.end(node).await?;
+        let advice = guests::start_advice(&self.snapshot().await?, &staying_off(&cluster), None);
+        advice.into_iter().try_for_each(output::say)
     }
 
     /// Gives the permission back, and waits until the node is healthy.
     pub async fn end(&self, node: &str) -> anyhow::Result<()> {
         self.withdraw(node).await?;
-        match self.follow(|now| now.is_none_or(|it| it.node != node).then_some(Ok(()))).await? {
-            Ok(()) => output::say(format!("the maintenance of {node} has ended")),
-            Err(why) => refuse!(
+        self.await_return(node).await
+    }
+
+    /// Waits until the node is healthy, and all that ran before its maintenance runs again.
+    pub async fn await_return(&self, node: &str) -> anyhow::Result<()> {
+        let ended = self.follow(|now| now.is_none_or(|it| it.node != node).then_some(Ok(())));
+        let result = ended.await?;
+        let cluster = self.cluster().await?;
+        let Err(why) = result else {
+            if cluster.annotations().contains_key(WITHOUT_ANNOTATION) {
+                self.annotate(|_| Ok(json!({WITHOUT_ANNOTATION: null}))).await?;
+            }
+            return output::say(format!("the maintenance of {node} has ended"));
+        };
+        let held = cluster.maintenance();
+        if let Some(osds) = held.map(|it| it.noout_osds.join(" ")).filter(|it| !it.is_empty()) {
+            output::note(format!(
+                "Ceph does not replace {osds} while noout is set. To allow that now, run `ceph osd \
+                 unset-group noout {osds}`."
+            ));
+        }
+        match held.map(|it| it.missing.join(",")).filter(|missing| !missing.is_empty()) {
+            Some(missing) => refuse!(
+                "{node} is up, but {why}; start what is missing, or go on without it: `{} --without {missing}`",
+                self.end_command()
+            ),
+            None => refuse!(
                 "{node} is not back: {why}; see `kubectl pvecm status {}`",
                 self.editor.name
             ),
@@ -193,7 +255,7 @@ impl Gate {
         let own = |cluster: &PveCluster| cluster.maintenance_request() == Some(node);
         self.annotate(|it| {
             Ok(if own(it) {
-                json!({NODE_ANNOTATION: null, HA_ANNOTATION: null, IGNORE_CEPH_ANNOTATION: null})
+                json!({NODE_ANNOTATION: null, HA_ANNOTATION: null, IGNORE_CEPH_ANNOTATION: null, NOOUT_ANNOTATION: null})
             } else {
                 json!({})
             })
@@ -218,6 +280,31 @@ impl Gate {
             }
         }
         Ok(Err(Refusal(awaited)))
+    }
+}
+
+/// The guests of the node in maintenance that nothing starts after a boot.
+pub fn staying_off(cluster: &PveCluster) -> BTreeSet<u32> {
+    let before = cluster.maintenance().and_then(|held| held.before.as_ref());
+    before
+        .into_iter()
+        .flat_map(|it| &it.staying_off)
+        .filter_map(|id| u32::try_from(*id).ok())
+        .collect()
+}
+
+fn require_recorded(cluster: &PveCluster, names: &[String]) -> anyhow::Result<()> {
+    let mut recorded = BTreeSet::from([CEPH.to_owned()]);
+    if let Some(before) = cluster.maintenance().and_then(|held| held.before.as_ref()) {
+        recorded.extend(before.guests.iter().chain(&before.other_guests).map(i32::to_string));
+        recorded.extend(before.ceph_daemons.iter().cloned());
+    }
+    match names.iter().find(|name| !recorded.contains(*name)) {
+        Some(name) => anyhow::bail!(
+            "--without {name}: that did not run before the maintenance; name a guest's ID, a daemon \
+             such as osd.3, or {CEPH}"
+        ),
+        None => Ok(()),
     }
 }
 

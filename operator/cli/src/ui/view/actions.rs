@@ -12,6 +12,7 @@ use pvecm_crds::cluster::Node;
 use super::buttons::Buttons;
 use super::widgets::{bullets, card, plain, prose};
 use crate::commands::host::absence::AWAY_EFFECT;
+use crate::commands::maintenance::guests::{Leaving, effects, has_osds};
 use crate::commands::spec::accept::STILL_LISTED;
 use crate::commands::whatif::{Cluster, predict};
 use crate::exit::failure::describe;
@@ -30,7 +31,8 @@ pub fn form(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, action: &Action) -
         snapshot.hosts.values().any(|it| it.name_any() == node.host() && live::is_connected(it))
     };
     // A checkbox that is cleared sends nothing, so the address must not keep its value.
-    let target = buttons.id.page(View::Action(action.clone().with("ha", "")));
+    let cleared = action.clone().with("ha", "").with("noout", "").with("without", "");
+    let target = buttons.id.page(View::Action(cleared));
     let shows_plan = kind == Kind::AddLink || kind.asks_by_itself();
     let content = html! {
         @if needs_node && !has_node {
@@ -51,6 +53,42 @@ pub fn form(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, action: &Action) -
         }
     };
     card("action", kind.label(), &content)
+}
+
+fn begin_maintenance(snapshot: &ClusterSnapshot, action: &Action, node: &str) -> Markup {
+    html! {
+        p.lead { "Without " (node) ": " (prose(&without(snapshot, node))) }
+        p { "The node may go down if the other nodes are healthy and keep quorum, and HA and Ceph agree." }
+        p { "No guest is stopped. No change starts until you end the maintenance." }
+        @for line in effects(snapshot, node, Leaving::Never) { p { (prose(&line)) "." } }
+        label.choice {
+            input type="checkbox" name="ha" checked[action.field("ha").is_some()];
+            "Let HA move its guests away first"
+        }
+        @if has_osds(snapshot, node) {
+            label.choice {
+                input type="checkbox" name="noout" checked;
+                "Set Ceph's flag noout on the node's OSDs until they are back"
+            }
+        }
+    }
+}
+
+fn end_maintenance(snapshot: &ClusterSnapshot) -> Markup {
+    let Some(held) = snapshot.cluster.maintenance() else {
+        return html! { p.lead { "No node is in maintenance." } };
+    };
+    html! {
+        p.lead { (plain(&held.node)) " gives back its permission to go down." }
+        p { "Changes can start again as soon as the node is healthy." }
+        p { "The maintenance ends when the guests and Ceph daemons that ran before it run again." }
+        @if !held.missing.is_empty() {
+            label.choice {
+                input type="checkbox" name="without" value=(held.missing.join(","));
+                "Go on without " (plain(&held.missing.join(", ")))
+            }
+        }
+    }
 }
 
 /// What the command will do, and the fields that it needs.
@@ -80,23 +118,8 @@ fn effect(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
         Kind::Back => html! {
             p.lead { (node) " will no longer count as away or dead. Changes will wait for it again." }
         },
-        Kind::BeginMaintenance => html! {
-            p.lead { "Without " (node) ": " (prose(&without(snapshot, &node))) }
-            p { "The node may go down if the other nodes are healthy and keep quorum, and HA and Ceph agree." }
-            p { "No guest is stopped. No change starts until you end the maintenance." }
-            label.choice {
-                input type="checkbox" name="ha" checked[action.field("ha").is_some()];
-                "Let HA move its guests away first"
-            }
-        },
-        Kind::EndMaintenance => html! {
-            @if let Some(maintenance) = snapshot.cluster.maintenance() {
-                p.lead { (plain(&maintenance.node)) " gives back its permission to go down." }
-                p { "Changes can start again as soon as the node is healthy." }
-            } @else {
-                p.lead { "No node is in maintenance." }
-            }
-        },
+        Kind::BeginMaintenance => begin_maintenance(snapshot, action, &node),
+        Kind::EndMaintenance => end_maintenance(snapshot),
         Kind::AddLink => networks(snapshot, action),
         Kind::Retry => retried(snapshot),
         Kind::Repair

@@ -39,6 +39,11 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, status: &PveCluste
                 p { "No change starts, and no other node gets the permission to go down." }
                 p.buttons { (buttons.one(Kind::EndMaintenance)) }
             }))
+        } @else if let Some(held) = status.maintenance.as_ref().filter(|it| !it.missing.is_empty()) {
+            (card("maintenance", &format!("The maintenance of {} has not ended", plain(&held.node)), &html! {
+                p { (plain(&held.node)) " is up, but " (prose(&held.message)) "." }
+                p.buttons { (buttons.one(Kind::EndMaintenance)) }
+            }))
         }
     }
 }

@@ -222,7 +222,7 @@ fn status(
     };
     let mut standing = Standing::from(&status);
     standing.is_undecided = problems.is_undecided;
-    status.maintenance = seen.state.next_permission(&standing, now.as_second()).map(Into::into);
+    status.maintenance = cluster.next_maintenance(&seen.state, &standing, now);
     status
 }
 

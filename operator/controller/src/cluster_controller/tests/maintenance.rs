@@ -74,3 +74,13 @@ async fn the_history_lacks_the_absence_of_the_node_in_maintenance_and_has_that_o
     let nodes: Vec<_> = history.iter().map(|problem| problem.node.as_deref()).collect();
     assert_eq!(nodes, [Some("n2")]);
 }
+
+#[tokio::test]
+async fn a_guest_that_is_overdue_is_a_problem_with_a_way_out() {
+    let mut cluster: PveCluster = object(&healthy().await, "pveclusters/prod").unwrap();
+    let held = json!({"node": "n3", "state": "Overdue", "since": "2026-01-01T00:00:00Z", "missing": ["100", "osd.2"]});
+    cluster.status.get_or_insert_default().maintenance = serde_json::from_value(held).unwrap();
+    let problem = cluster.maintenance_problem(jiff::Timestamp::now()).unwrap();
+    let next = pvecm_crds::problem::Problem::from(&problem).next;
+    assert!(next.contains("maintenance end --in prod -n pve --without 100,osd.2`"), "{next}");
+}

@@ -1,5 +1,9 @@
 //! Decides whether the node in the annotation `pvecm.io/maintenance` may go down, and when it is back.
 
+#[doc(hidden)]
+pub mod comeback;
+#[doc(hidden)]
+pub mod outlook;
 pub(super) mod permit;
 mod request;
 mod standing;

@@ -1,5 +1,6 @@
 //! The next state of a permission.
 
+use super::outlook::{Outlook, Unmovable};
 use super::request::PermissionState::{Checking, Evacuating, Granted, Overdue, Refused, Returning};
 use super::request::{Answer, Maintenance, Permission, PermissionState};
 use super::standing::Standing;
@@ -25,7 +26,7 @@ pub(in crate::rollout) struct Judge<'a> {
 impl Judge<'_> {
     /// A permission lasts as long as its request, and blocks others until its node is healthy.
     pub fn next(&self) -> Option<Permission> {
-        let Maintenance { requested, moves_ha_guests, permission: stored, answer } =
+        let Maintenance { requested, moves_ha_guests, permission: stored, answer, comeback: _ } =
             self.maintenance;
         if let Some(held) = stored
             && let Some((state, message)) = self.continued(held)
@@ -60,7 +61,9 @@ impl Judge<'_> {
         let is_requested = self.maintenance.requested.as_ref() == Some(&held.node);
         match held.state {
             Refused | Checking => None,
-            Granted if is_requested => Some((Granted, held.message.clone())),
+            Granted if is_requested => {
+                Some((Granted, self.new_objection(held).unwrap_or_default()))
+            }
             Evacuating if is_requested => Some(self.judge(held, self.maintenance.answer.as_ref())),
             Granted | Evacuating => Some((Returning, String::new())),
             Returning | Overdue => {
@@ -76,6 +79,15 @@ impl Judge<'_> {
         }
     }
 
+    /// Why the permission would not be given now. It stays, because the node may be going down. But
+    /// after a long drain, the administrator can still hold back the reboot.
+    fn new_objection(&self, held: &Permission) -> Option<String> {
+        self.standing.member(&held.node).filter(|node| node.is_online)?;
+        let objection = self.standing.objection(&held.node, self.open_change);
+        let of_ceph = || self.maintenance.comeback.ceph.as_ref()?.objection.clone();
+        objection.map(|it| it.to_string()).or_else(of_ceph)
+    }
+
     fn judge(&self, request: &Permission, answer: Option<&Answer>) -> (PermissionState, String) {
         let is_evacuating = request.state == Evacuating;
         let (stays, waits) =
@@ -87,15 +99,38 @@ impl Judge<'_> {
         if let Some(fault) = self.ha_fault().filter(|_| !is_evacuating) {
             return (stays, fault);
         }
+        let unmovable = self.unmovable(request);
+        if let Some(guests) = unmovable.iter().find(|it| it.is_certain) {
+            return (stays, guests.message.clone());
+        }
+        let comeback = &self.maintenance.comeback;
         match answer {
             None => (waits, unanswered(request)),
-            Some(Answer::NotDone(why)) => (stays, why.clone()),
+            Some(Answer::NotDone(why)) => match unmovable.first().filter(|_| is_evacuating) {
+                Some(guests) => (stays, format!("{why}; {}", guests.message)),
+                None => (stays, why.clone()),
+            },
             Some(Answer::Done) if self.is_undecided() => (waits, UNDECIDED.to_owned()),
+            Some(Answer::Done) if comeback.awaits_noout() => {
+                (waits, format!("the agent of {} has not set noout yet", request.node))
+            }
             Some(Answer::Done) if request.moves_ha_guests && !is_evacuating => {
                 (Evacuating, String::new())
             }
-            Some(Answer::Done) => (Granted, String::new()),
+            Some(Answer::Done) => match comeback.failed_move(&request.node) {
+                Some(why) => (waits, why),
+                None => (Granted, String::new()),
+            },
         }
+    }
+
+    /// The guests that HA is asked to move, and that the other nodes may be unable to start.
+    fn unmovable(&self, request: &Permission) -> Vec<Unmovable> {
+        let online = self.standing.members.iter().filter(|it| it.is_online);
+        let others: Vec<&str> =
+            online.map(|it| it.name.as_str()).filter(|name| *name != request.node).collect();
+        let outlook = Outlook::new(&self.maintenance.comeback.table, &request.node, &others);
+        outlook.filter(|_| request.moves_ha_guests).map(|it| it.unmovable).unwrap_or_default()
     }
 
     /// Why HA could not recover a guest now.
@@ -116,7 +151,10 @@ impl Judge<'_> {
             None => Some(unanswered(held)),
             Some(Answer::NotDone(why)) => Some(why.clone()),
             Some(Answer::Done) if node.trouble.is_some() => node.trouble.clone(),
-            Some(Answer::Done) => self.is_undecided().then(|| UNDECIDED.to_owned()),
+            Some(Answer::Done) => {
+                let missing = self.maintenance.comeback.absence(&held.node);
+                missing.or_else(|| self.is_undecided().then(|| UNDECIDED.to_owned()))
+            }
         }
     }
 

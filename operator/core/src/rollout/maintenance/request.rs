@@ -1,5 +1,7 @@
 //! The request for a maintenance, and the state of its permission.
 
+use super::comeback::{Comeback, RunningBefore};
+
 /// What the API objects say about the maintenance of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -12,6 +14,9 @@ pub struct Maintenance {
     pub permission: Option<Permission>,
     /// What the agent of that permission's node has answered to its task in that state.
     pub answer: Option<Answer>,
+    /// What has to run again before the maintenance ends.
+    #[doc(hidden)]
+    pub comeback: Comeback,
 }
 
 /// The permission for one node to go down, as the status stores it.
@@ -55,7 +60,25 @@ pub enum Answer {
     NotDone(String),
 }
 
+impl PermissionState {
+    const fn is_given(self) -> bool {
+        !matches!(self, Self::Refused | Self::Checking)
+    }
+}
+
 impl Maintenance {
+    /// The record to store beside the next permission. It is made before any guest moves.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn next_record(&self, next: &Permission, now_secs: i64) -> Option<RunningBefore> {
+        let stored = self.permission.as_ref().filter(|_| next.state.is_given())?;
+        if stored.state.is_given() {
+            self.comeback.kept_record(now_secs)
+        } else {
+            Some(self.comeback.record(&next.node, now_secs))
+        }
+    }
+
     /// The node that holds back new changes: from its request until it is seen running again. A change
     /// that exists already keeps a request from being granted, so that change must go on.
     pub(crate) fn holding_node(&self, has_open_change: bool) -> Option<&str> {

@@ -1,6 +1,6 @@
 //! Whether a cluster can do without a node, and whether that node is back.
 
-use crate::health::Problem;
+use crate::health::{Code, Problem, Severity};
 
 /// The cluster as the status that is about to be written shows it. A permission must not contradict
 /// what the administrator reads there.
@@ -79,13 +79,14 @@ impl Standing {
         if let Some(change) = open_change {
             return Some(Objection::ChangeOpen(change));
         }
-        let is_of_other = |fault: &&Problem| fault.subject.node.as_deref() != Some(name);
+        let is_of_other = |fault: &&Problem| {
+            fault.subject.node.as_deref() != Some(name) && !self.is_about_absent_node(fault)
+        };
         if let Some(fault) = self.faults.iter().find(is_of_other) {
             return Some(Objection::OtherProblem(&fault.headline));
         }
-        if let Some(other) =
-            self.members.iter().find(|other| other.name != name && !other.is_online)
-        {
+        let mut others = self.members.iter().filter(|other| other.name != name);
+        if let Some(other) = others.find(|other| !other.is_online && !other.is_declared_absent) {
             return Some(Objection::MemberOffline(&other.name));
         }
         let Some(votes) = self.votes else { return Some(Objection::QuorumUnknown) };
@@ -95,9 +96,21 @@ impl Standing {
         (!survives && self.members.len() > 1).then_some(Objection::QuorumLost(votes))
     }
 
+    /// A node that is declared away or dead counts only through its missing votes.
+    fn is_about_absent_node(&self, fault: &Problem) -> bool {
+        let mut absent = self.members.iter().filter(|it| it.is_declared_absent && !it.is_online);
+        fault.severity != Severity::Critical && absent.any(|it| fault.subject.concerns(&it.name))
+    }
+
     /// The first listed problem that concerns a node, or else its absence from the membership.
     pub(super) fn fault_of(&self, node: &Member) -> Option<String> {
-        if let Some(fault) = self.faults.iter().find(|fault| fault.subject.concerns(&node.name)) {
+        let is_own = |fault: &&Problem| {
+            // That problem ends with the maintenance.
+            fault.code != Code::MaintenanceTooLong
+                && fault.subject.concerns(&node.name)
+                && !self.is_about_absent_node(fault)
+        };
+        if let Some(fault) = self.faults.iter().find(is_own) {
             return Some(fault.headline.clone());
         }
         (!node.is_online).then(|| Objection::MemberOffline(&node.name).to_string())

@@ -1,8 +1,14 @@
+use std::collections::BTreeSet;
+
+use super::comeback::{CephState, NodeGuests};
 use super::permit::{Judge, RETURNS_WITHIN_SECS};
 use super::*;
 use crate::health::{Code, Problem, Subject};
 use crate::plan::tests::world::World;
+use crate::pve::guest_needs::{self, GuestReport, Need, NeedKind};
 use crate::pve::ha::DisarmObstacle;
+use crate::situation::guest_table::GuestTable;
+use crate::situation::host_health::HostHealth;
 
 /// A cluster whose agents answer every task at once.
 struct Case {
@@ -51,7 +57,10 @@ impl Case {
             awaits_heartbeats: false,
             now_secs: self.now_secs,
         };
-        self.maintenance.permission = judge.next();
+        let next = judge.next();
+        let record = next.as_ref().and_then(|it| self.maintenance.next_record(it, self.now_secs));
+        self.maintenance.comeback.before = record;
+        self.maintenance.permission = next;
         let Some(Permission { node, state, message, .. }) = &self.maintenance.permission else {
             return String::new();
         };
@@ -60,6 +69,46 @@ impl Case {
 
     fn settled(&mut self) -> String {
         (0..4).map(|_| self.step()).last().unwrap()
+    }
+
+    /// n1 runs 100 with `onboot`, 101 without, and 102 under HA with these needs. n2 runs 200.
+    fn with_guests(needs: &[Need]) -> Self {
+        let mut case = Self::of(3);
+        case.place("n1", &[100, 101, 102], &[100, 101, 102]);
+        case.place("n2", &[200], &[200]);
+        let guests = guest_needs::NodeGuests {
+            guests: [100, 101, 102].into(),
+            started_at_boot: [100].into(),
+            started_by_ha: [102].into(),
+            needs: needs.iter().map(|need| (need.clone(), [102].into())).collect(),
+            ..guest_needs::NodeGuests::default()
+        };
+        let report = GuestReport { interfaces: None, nodes: [("n1".to_owned(), guests)].into() };
+        let health = HostHealth { guests: Some(report), ..HostHealth::default() };
+        let reports = [("n1".parse().unwrap(), health)].into();
+        case.maintenance.comeback.table = GuestTable::new(&case.world.observed, &reports);
+        case
+    }
+
+    fn place(&mut self, node: &str, configured: &[u32], running: &[u32]) -> &mut Self {
+        let known = |ids: &[u32]| Some(ids.iter().copied().collect());
+        let guests = NodeGuests { configured: known(configured), running: known(running) };
+        self.maintenance.comeback.nodes.insert(node.to_owned(), guests);
+        self
+    }
+
+    /// Gives n1 the permission, and takes it back a minute later.
+    fn reboot(&mut self) -> &mut Self {
+        assert_eq!(self.request(Some("n1")).settled(), "n1 Granted");
+        self.now_secs += 60;
+        self.request(None)
+    }
+
+    fn ceph(&mut self, daemons: Option<&[&str]>) -> &mut Self {
+        let daemons = daemons.map(|names| names.iter().map(ToString::to_string).collect());
+        let objection = daemons.is_none().then(|| "ceph has timed out".to_owned());
+        self.maintenance.comeback.ceph = Some(CephState { objection, daemons, noout_osds: None });
+        self
     }
 
     fn fence_a_node(&mut self) {
@@ -142,4 +191,117 @@ fn a_node_holds_back_changes_from_its_request_until_it_answers_again() {
     assert_eq!(case.maintenance.holding_node(true), Some("n1"));
     case.maintenance.answer = Some(Answer::Done);
     assert_eq!(case.maintenance.holding_node(false), None);
+}
+
+#[test]
+fn a_node_that_is_away_counts_only_through_its_votes() {
+    let with_n3_away = |nodes| {
+        let mut case = Case::of(nodes);
+        let away = &mut case.standing.members[2];
+        away.is_online = false;
+        away.is_declared_absent = true;
+        case.standing.faults = vec![Problem::new(Code::NodeAway, Subject::node("n3"), "away")];
+        let votes = case.standing.votes.as_mut().unwrap();
+        votes.present -= 1;
+        votes.survive_any_failure = votes.present > votes.needed;
+        case.request(Some("n1")).settled()
+    };
+    assert_eq!(with_n3_away(5), "n1 Granted");
+    let too_few = "n1 Refused the cluster would lose quorum: it has 3 votes, and needs 3";
+    assert_eq!(with_n3_away(4), too_few);
+}
+
+#[test]
+fn a_maintenance_ends_when_each_guest_runs_again_that_something_starts() {
+    let mut case = Case::with_guests(&[]);
+    case.reboot().place("n1", &[100, 101, 102], &[]).place("n2", &[200], &[]);
+    assert_eq!(case.settled(), "n1 Returning guests 100, 102, 200 do not run");
+    case.place("n1", &[100, 101], &[100]).place("n2", &[102, 200], &[102]);
+    assert_eq!(case.request(Some("n2")).settled(), "n1 Returning guest 200 does not run");
+    assert_eq!(case.maintenance.holding_node(true), None, "a missing guest holds back no change");
+    assert_eq!(case.place("n2", &[102], &[102]).settled(), "n2 Granted", "it was destroyed");
+}
+
+#[test]
+fn a_guest_without_onboot_is_awaited_once_it_has_moved() {
+    let mut case = Case::with_guests(&[]);
+    case.reboot().place("n1", &[100, 102], &[100, 102]).place("n2", &[101, 200], &[200]);
+    assert_eq!(case.settled(), "n1 Returning guest 101 does not run");
+    case.maintenance.comeback.waived = BTreeSet::from(["101".to_owned()]);
+    assert_eq!(case.settled(), "");
+}
+
+#[test]
+fn a_guest_whose_node_does_not_report_is_not_back() {
+    let mut case = Case::with_guests(&[]);
+    case.reboot().maintenance.comeback.nodes.insert("n2".to_owned(), NodeGuests::default());
+    assert_eq!(case.settled(), "n1 Returning guest 200 does not run");
+}
+
+#[test]
+fn a_stop_on_another_node_that_is_reported_late_is_not_blamed_on_the_maintenance() {
+    let mut case = Case::with_guests(&[]);
+    case.request(Some("n1")).settled();
+    case.now_secs += 9;
+    case.place("n2", &[200], &[]).step();
+    assert_eq!(case.reboot().settled(), "");
+}
+
+#[test]
+fn each_ceph_daemon_that_was_up_is_awaited() {
+    let mut case = Case::of(3);
+    case.ceph(Some(&["mon.n1", "osd.0", "osd.1"])).reboot();
+    assert_eq!(case.ceph(None).settled(), "n1 Returning ceph has timed out");
+    assert_eq!(case.maintenance.comeback.missing("n1"), ["ceph"]);
+    let one_down = case.ceph(Some(&["mon.n1", "osd.1", "osd.9"])).settled();
+    assert_eq!(one_down, "n1 Returning Ceph's osd.0 is not up");
+    let too_long = Problem::new(Code::MaintenanceTooLong, Subject::node("n1"), "not back");
+    case.standing.faults.push(too_long);
+    assert_eq!(case.ceph(Some(&["mon.n1", "osd.0", "osd.1"])).settled(), "");
+}
+
+#[test]
+fn the_permission_waits_for_noout_and_shows_a_later_objection() {
+    let mut case = Case::of(3);
+    case.ceph(Some(&["osd.0"])).maintenance.comeback.wants_noout = true;
+    let waits = "n1 Checking the agent of n1 has not set noout yet";
+    assert_eq!(case.request(Some("n1")).settled(), waits);
+    case.maintenance.comeback.ceph.as_mut().unwrap().noout_osds = Some(Vec::new());
+    assert_eq!(case.settled(), "n1 Granted");
+    assert_eq!(case.ceph(None).settled(), "n1 Granted ceph has timed out");
+}
+
+#[test]
+fn ha_is_not_asked_to_move_a_guest_that_a_rule_keeps_on_its_node() {
+    let with = |kind, name: &str, nodes: &[&str]| {
+        let nodes = nodes.iter().map(ToString::to_string).collect();
+        let mut case = Case::with_guests(&[Need { kind, name: name.to_owned(), nodes }]);
+        case.maintenance.moves_ha_guests = true;
+        case.request(Some("n1")).step();
+        case.step();
+        case.answer = not_done("vm:102 is still there");
+        case.settled()
+    };
+    let cannot = "no other node can start HA's guest 102, because";
+    assert_eq!(
+        with(NeedKind::StrictRule, "pin", &["n1"]),
+        format!("n1 Refused {cannot} the HA rule pin allows only n1")
+    );
+    assert_eq!(
+        with(NeedKind::LocalDisk, "tank", &[]),
+        format!(
+            "n1 Evacuating vm:102 is still there; {cannot} a disk is on the local storage tank"
+        )
+    );
+}
+
+#[test]
+fn a_guest_that_ha_has_moved_must_run_before_the_node_goes_down() {
+    let mut case = Case::with_guests(&[]);
+    case.maintenance.moves_ha_guests = true;
+    case.request(Some("n1")).step();
+    case.step();
+    case.place("n1", &[100, 101], &[100, 101]).place("n2", &[102, 200], &[200]);
+    assert_eq!(case.settled(), "n1 Evacuating guest 102 has moved to n2, and does not run there");
+    assert_eq!(case.place("n2", &[102, 200], &[102, 200]).settled(), "n1 Granted");
 }

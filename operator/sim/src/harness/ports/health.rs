@@ -6,7 +6,8 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use pvecm_agent::ports::{
-    BootLog, Channel, HostError, Inspector, Notification, Notifier, Trials, Unit,
+    BootLog, Ceph, Channel, CommandError, HostError, Inspector, Notification, Notifier, Trials,
+    Unit,
 };
 use pvecm_core::health::host::{DiskSpace, Interface, Route, TrustFiles, UnitState};
 use pvecm_core::health::last_boot::{JournalEnd, Record};
@@ -14,6 +15,16 @@ use pvecm_core::health::trials::{Failure, Outcome};
 
 use super::Port;
 use crate::model::Mode;
+
+/// No simulated host runs Ceph.
+impl Ceph for Port {
+    fn run_ceph(&self, _: &[&str]) -> Result<String, CommandError> {
+        Err(CommandError::Io(std::io::ErrorKind::NotFound.into()))
+    }
+    fn runs_ceph_daemon(&self, _: &str) -> bool {
+        false
+    }
+}
 
 impl Inspector for Port {
     fn interface(&self, name: &str) -> Option<Interface> {
@@ -57,9 +68,6 @@ impl Inspector for Port {
     }
     fn is_in_transition(&self) -> bool {
         false
-    }
-    fn ceph_objection(&self, _: &str, _: &[&str]) -> Option<String> {
-        None
     }
     fn ended_unit(&self, unit: Unit) -> Option<UnitState> {
         self.inspect(|world| {

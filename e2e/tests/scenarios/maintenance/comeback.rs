@@ -1,0 +1,162 @@
+//! A maintenance ends when the guests and Ceph's daemons are back. Ceph's answers are recorded ones.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use pvecm_e2e::hosts::Layout;
+use pvecm_e2e::{Lab, Options, ha};
+use serde_json::{Value, json};
+
+use super::site::{
+    self, DRAIN, REBOOT, install_recorded_ceph, kill_plugin, start_plugin, wait_for_maintenance,
+    wait_for_plan, with_reboots,
+};
+use crate::health::crash;
+use crate::ssh::workstation::expect;
+use crate::support::{CLUSTER, HOSTS, kubectl, wait_for, wait_reason};
+
+#[test]
+fn a_run_stops_for_a_guest_or_an_osd_and_is_resumed() -> Result<()> {
+    let lab = site::up(Options::scenario("comeback"), &HOSTS)?;
+    install_recorded_ceph(&lab.host("n3")?)?;
+    lab.host("n2")?.sh("qm create 100; qm start 100; pct create 101; pct start 101")?;
+    lab.host("n3")?.sh("qm create 103 --onboot 1; qm start 103; pct create 104; pct start 104")?;
+    a_skipped_guest_stops_the_run_before_the_command(&lab)?;
+    the_last_node_is_awaited_with_its_guest_and_its_osd(&lab)
+}
+
+fn a_skipped_guest_stops_the_run_before_the_command(lab: &Lab) -> Result<()> {
+    lab.host("n2")?.sh("sed -i '1i lock: backup' /etc/pve/qemu-server/100.conf")?;
+    let each = format!("{DRAIN} -- touch ran-on-{{}}");
+    expect(
+        lab,
+        &format!("maintenance each --nodes n2 {each}"),
+        1,
+        &["n2 is not empty", "guest 100,"],
+    )?;
+    lab.host("w1")?.sh("test ! -e ran-on-n2")?;
+    lab.host("n2")?.sh("qm unlock 100")?;
+    let resumed = expect(lab, &format!("maintenance each --resume {each}"), 0, &["are done"])?;
+    ensure!(!resumed.contains("Still off"), "{resumed}");
+    lab.host("w1")?.sh("test -e ran-on-n2")?;
+    lab.host("n3")?.sh("qm status 100 | grep running; pct status 101 | grep running").map(drop)
+}
+
+fn the_last_node_is_awaited_with_its_guest_and_its_osd(lab: &Lab) -> Result<()> {
+    let n3 = lab.host("n3")?;
+    wait_for_plan(lab, REBOOT, "n3: guests 100, 101, 104 would stay off")?;
+    n3.sh("systemctl disable ceph-osd@2; sed -i '1i lock: migrate' /etc/pve/qemu-server/103.conf")?;
+    let rebooted = with_reboots(lab, Duration::ZERO, || {
+        start_plugin(lab, &format!("maintenance each --nodes n3 --noout {REBOOT}"))?;
+        wait_for_maintenance(lab, "missing", &json!(["103", "osd.2"]))
+    })?;
+    ensure!(rebooted == ["n3"], "{rebooted:?}");
+    kill_plugin(lab)?;
+    n3.sh("test -e ceph/noout")?;
+    let named = ["guest 103 does not run, and Ceph's osd.2 is not up", "--without 103,osd.2"];
+    expect(lab, &format!("maintenance each --resume --timeout 3s {REBOOT}"), 1, &named)?;
+    expect(lab, "maintenance begin n1", 1, &["n3 is not back"])?;
+    n3.sh("systemctl start ceph-osd@2; qm unlock 103; qm start 103")?;
+    let start = "pvenode startall --force 1 --vms 100,101,104";
+    expect(lab, &format!("maintenance each --resume {REBOOT}"), 0, &["are done", "On n3", start])?;
+    n3.sh(&format!("test ! -e ceph/noout; {start}; pct status 104 | grep running")).map(drop)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn kubectl_gets_the_same_checks_and_the_plan_names_what_ha_cannot_move() -> Result<()> {
+    let lab = site::up(Options::scenario("comeback-kubectl"), &HOSTS)?;
+    let n3 = lab.host("n3")?;
+    install_recorded_ceph(&n3)?;
+    n3.sh("qm create 103 --onboot 1; qm start 103")?;
+    wait_for_plan(&lab, REBOOT, "n3: a reboot shuts down guest 103")?;
+    let annotate =
+        |pairs: &[&str]| kubectl(&lab, &[&["annotate", "pvecluster", CLUSTER], pairs].concat());
+    annotate(&["pvecm.io/maintenance=n3", "pvecm.io/maintenance-noout=true"])?;
+    wait_for_maintenance(&lab, "state", &json!("Granted"))?;
+    n3.sh("test -e ceph/noout; systemctl stop ceph-osd@2; qm stop 103")?;
+    annotate(&["pvecm.io/maintenance-", "pvecm.io/maintenance-noout-"])?;
+    wait_for_maintenance(&lab, "missing", &json!(["103", "osd.2"]))?;
+    annotate(&["pvecm.io/maintenance-without=103"])?;
+    wait_for_maintenance(&lab, "missing", &json!(["osd.2"]))?;
+    expect(&lab, "maintenance end --without osd.7", 2, &["did not run before"])?;
+    expect(&lab, "maintenance end --without osd.2", 0, &["has ended"])?;
+    wait_for_maintenance(&lab, "state", &Value::Null)?;
+    wait_for(&lab, "n3", "test ! -e ceph/noout")?;
+
+    ha::install(&lab)?;
+    let n2 = lab.host("n2")?;
+    for id in 200..=202 {
+        ha::add_guest(&n2, id)?;
+    }
+    n2.sh("cd /etc/pve; printf 'node-affinity: pin\n\tnodes n2\n\tresources vm:200\n\tstrict 1\n' > ha/rules.cfg
+        echo 'cores: 1\nscsi0: local:201/vm-201-disk-0.raw' > qemu-server/201.conf
+        echo 'cores: 1\nnet0: virtio=BC:24:11:00:00:01,bridge=vmbr7' > qemu-server/202.conf")?;
+    let rule = "guest 200, because the HA rule pin allows only n2";
+    let disk = "guest 201, because a disk is on the local storage local";
+    for why in [rule, disk, "guest 202, because n1 lacks the bridge vmbr7"] {
+        wait_for_plan(&lab, &format!("--ha {REBOOT}"), why)?;
+    }
+    expect(&lab, "maintenance begin n2 --ha", 1, &["n2 must not go down", rule])?;
+    // The processes have never had that hardware.
+    n2.sh("for id in 201 202; do echo 'cores: 1' > /etc/pve/qemu-server/$id.conf; done").map(drop)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn four_of_five_nodes_are_rebooted_while_one_is_away() -> Result<()> {
+    let options = Options { hosts: 5, ..Options::scenario("comeback-away") };
+    let lab = site::up(options, &["n1", "n2", "n3", "n4", "n5"])?;
+    crash(&lab, "n5")?;
+    wait_reason(&lab, "Healthy", "NodeOffline")?;
+    expect(&lab, "maintenance begin n1", 1, &["n5 is offline"])?;
+    wait_for(&lab, "w1", "kubectl-pvecm host away n5 --because 'new board'")?;
+    let each = format!("maintenance each --timeout 3m {REBOOT}");
+    let rebooted = with_reboots(&lab, Duration::ZERO, || {
+        expect(&lab, &each, 0, &["n5 is declared away", "are done"]).map(drop)
+    })?;
+    ensure!(rebooted == ["n1", "n2", "n3", "n4"], "{rebooted:?}");
+    crash(&lab, "n4")?;
+    wait_for(&lab, "w1", "kubectl-pvecm host away n4 --because 'new board'")?;
+    wait_for(&lab, "w1", "kubectl-pvecm maintenance begin n1 2>&1 | grep 'would lose quorum'")
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_real_container_is_found_and_awaited() -> Result<()> {
+    const CREATE: &str = "root=/var/lib/lxc/200/rootfs; mkdir -p $root/bin $root/proc $root/dev
+        cp /usr/bin/busybox $root/bin
+        printf '%s\n' \"lxc.rootfs.path = dir:$root\" 'lxc.init.cmd = /bin/busybox sleep 100000' \
+            'lxc.net.0.type = empty' 'lxc.console.path = none' > /var/lib/lxc/200/config
+        printf 'hostname: real\nonboot: 1\n' > /etc/pve/lxc/200.conf";
+    const START: &str = "systemctl start lxc@200; lxc-wait --name 200 --state RUNNING --timeout 60";
+    const STOP: &str =
+        "lxc-stop --name 200 --kill; lxc-wait --name 200 --state STOPPED --timeout 60";
+    let options = Options {
+        own_kernel: vec![("n3".to_owned(), Layout::Bond)],
+        packages: ["lxc", "busybox-static"].map(str::to_owned).to_vec(),
+        ..Options::scenario("comeback-lxc")
+    };
+    let lab = site::up(options, &HOSTS)?;
+    let n3 = lab.host("n3")?;
+    n3.sh(CREATE)?;
+    n3.sh(START)?;
+    wait_for_plan(&lab, REBOOT, "n3: a reboot shuts down guest 200")?;
+    expect(
+        &lab,
+        "maintenance each --nodes n3 --drain true -- false",
+        1,
+        &["not empty", "guest 200"],
+    )?;
+    n3.sh(STOP)?;
+    expect(
+        &lab,
+        "maintenance each --resume --drain true --timeout 40s -- true",
+        1,
+        &["guest 200 does not run"],
+    )?;
+    n3.sh(START)?;
+    expect(&lab, "maintenance each --resume -- false", 0, &["are done"])?;
+    // The judge can read only the volumes of the stand-in's guests.
+    n3.sh(STOP).map(drop)
+}
