@@ -755,6 +755,8 @@ spec:
                                         - trustMachine
                                       - required:
                                         - restoreFiles
+                                      - required:
+                                        - reissueAuthority
                                       properties:
                                         announceAddress:
                                           description: Restart pve-cluster, which
@@ -821,6 +823,11 @@ spec:
                                               type: boolean
                                           required:
                                           - withAll
+                                          type: object
+                                        reissueAuthority:
+                                          description: Replace the certificate of
+                                            the cluster's authority by one with the
+                                            same key and subject.
                                           type: object
                                         replaceDatabase:
                                           description: Back up a database that pmxcfs
@@ -2423,6 +2430,11 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
+                  reissueAuthority:
+                    description: Whether the operator plans to reissue a certificate
+                      authority that strict clients reject. One that expires needs
+                      no such request.
+                    type: boolean
                   restoreGuests:
                     description: The IDs of earlier configurations of guests that
                       are to be restored. Each `PveHost` offers them in `status.health.guestChanges`.
@@ -6349,6 +6361,36 @@ spec:
                     - change
                     - request
                     type: object
+                  warnings:
+                    description: The rare warnings that corosync, pmxcfs and the QDevice's
+                      daemons have logged around the last change of this host's links,
+                      membership or findings. The problems quote them.
+                    items:
+                      description: A warning that a daemon has logged.
+                      properties:
+                        count:
+                          description: The number of lines that differ from it only
+                            in their numbers, including itself.
+                          format: int32
+                          maximum: 1000
+                          minimum: 1
+                          type: integer
+                        daemon:
+                          description: The name of the daemon's program.
+                          maxLength: 32
+                          type: string
+                        text:
+                          description: Its last such line, shortened, and without
+                            anything that looks like a secret.
+                          maxLength: 256
+                          type: string
+                      required:
+                      - count
+                      - daemon
+                      - text
+                      type: object
+                    maxItems: 16
+                    type: array
                 type: object
                 x-kubernetes-map-type: atomic
               hostname:

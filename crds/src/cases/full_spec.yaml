@@ -56,7 +56,7 @@ rollout:
   paused: true
 deletionPolicy: Dissolve
 notifications: {enabled: true, delaySeconds: 60}
-repairs: {enabled: true, chosenConfig: 0123456789ab, keepLost: [a], keepCurrent: [b], restoreGuests: [100-c]}
+repairs: {enabled: true, chosenConfig: 0123456789ab, keepLost: [a], keepCurrent: [b], restoreGuests: [100-c], reissueAuthority: true}
 acceptedRisks: [SingleLink]
 acceptedProblems: [{code: NodeCrashed, node: n1, at: "2026-01-01T00:00:00Z"}]
 acceptedUses: [/etc/fstab]

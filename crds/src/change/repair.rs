@@ -63,6 +63,8 @@ pub enum RepairAction {
         #[schemars(length(max = 256), inner(length(min = 1, max = 64)))]
         dismiss: Vec<String>,
     },
+    /// Replace the certificate of the cluster's authority by one with the same key and subject.
+    ReissueAuthority {},
 }
 
 /// A node whose name has to resolve to another address.

@@ -29,4 +29,8 @@ pub struct Repairs {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
     pub restore_guests: Vec<String>,
+    /// Whether the operator plans to reissue a certificate authority that strict clients reject. One
+    /// that expires needs no such request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reissue_authority: bool,
 }

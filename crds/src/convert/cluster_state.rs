@@ -120,6 +120,9 @@ impl ClusterObjects<'_> {
         state.outcome_age = self.outcome_age;
         state.awaits_heartbeats = self.awaits_heartbeats;
         state.health = self.hosts.iter().filter_map(health).collect();
+        let connected = self.witnesses.iter().filter(|witness| witness.connected);
+        let reports = connected.filter_map(|witness| witness.object.status.as_ref());
+        state.witness_warnings = reports.flat_map(|it| host_health(it).warnings).collect();
         state.catalogs = self.hosts.iter().map(catalog).collect();
         state.symptoms = self.cluster.and_then(|cluster| symptoms(cluster, named));
         state.setup = state.desired().and_then(|spec| self.host_setup(spec)).unwrap_or_default();

@@ -79,6 +79,19 @@ impl Problem {
     }
 }
 
+impl From<&health::Warning> for host::DaemonWarning {
+    fn from(health::Warning { daemon, text, count }: &health::Warning) -> Self {
+        let count = i32::try_from(*count).unwrap_or(i32::MAX);
+        Self { daemon: daemon.clone(), text: text.clone(), count }
+    }
+}
+
+impl From<&host::DaemonWarning> for health::Warning {
+    fn from(host::DaemonWarning { daemon, text, count }: &host::DaemonWarning) -> Self {
+        Self { daemon: daemon.clone(), text: text.clone(), count: count.unsigned_abs() }
+    }
+}
+
 impl From<&AcceptedProblem> for health::Acceptance {
     fn from(AcceptedProblem { code, node, at }: &AcceptedProblem) -> Self {
         let mut acceptance = Self::new(code.clone(), node.clone());
@@ -142,6 +155,7 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     health.lost_removals = reported.lost_writes.iter().filter_map(removal_to_core).collect();
     health.restorable_guests = reported.guest_changes.iter().filter_map(offer_to_core).collect();
     health.database = reported.database.as_ref().map(database_to_core);
+    health.warnings = reported.warnings.iter().map(Into::into).collect();
     health.guests = reported.guest_table.as_ref().map(guest_report);
     health.running_guests = reported.running_guests.as_deref().map(ids_to_core);
     health

@@ -26,6 +26,7 @@ pub(super) fn repair_to_core(action: &RepairAction) -> Result<core::RepairAction
         RepairAction::CorrectHosts { moves } => core::RepairAction::CorrectHosts {
             moves: moves.iter().map(moved).collect::<Result<_, ConvertError>>()?,
         },
+        RepairAction::ReissueAuthority {} => core::RepairAction::ReissueAuthority {},
         RepairAction::AnnounceAddress {} => core::RepairAction::AnnounceAddress {},
         RepairAction::UpdateTrust { renews_certificate } => {
             core::RepairAction::UpdateTrust { renews_certificate: *renews_certificate }
@@ -63,6 +64,7 @@ impl From<core::RepairAction> for RepairAction {
             core::RepairAction::CorrectHosts { moves } => {
                 Self::CorrectHosts { moves: moves.into_iter().map(moved).collect() }
             }
+            core::RepairAction::ReissueAuthority {} => Self::ReissueAuthority {},
             core::RepairAction::AnnounceAddress {} => Self::AnnounceAddress {},
             core::RepairAction::UpdateTrust { renews_certificate } => {
                 Self::UpdateTrust { renews_certificate }
@@ -98,7 +100,10 @@ pub(super) fn symptoms<'a>(
     symptoms.keep_current = repairs.keep_current.iter().cloned().collect();
     symptoms.restore_guests = repairs.restore_guests.iter().cloned().collect();
     symptoms.problems = cluster.status.iter().flat_map(|it| &it.problems).map(Into::into).collect();
-    symptoms.problems.retain(|problem| problem.severity != Severity::Risk);
+    symptoms.problems.retain(|problem| {
+        problem.severity != Severity::Risk
+            || repairs.reissue_authority && problem.is_of_own_authority()
+    });
     for (name, host) in hosts {
         let health = host.status.as_ref().and_then(|status| status.health.as_ref());
         symptoms.newest_guests.extend(health.and_then(newest_guests).map(|it| (name.clone(), it)));

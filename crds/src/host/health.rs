@@ -79,6 +79,11 @@ pub struct HostHealth {
     /// What the guests need from the node on which they start. Absent if that is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guest_table: Option<super::HostGuestTable>,
+    /// The rare warnings that corosync, pmxcfs and the QDevice's daemons have logged around the last
+    /// change of this host's links, membership or findings. The problems quote them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub warnings: Vec<DaemonWarning>,
     /// The last changes of the cluster's guests in this host's file history, the newest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
@@ -90,6 +95,22 @@ pub struct HostHealth {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub pve_version: Option<String>,
+}
+
+/// A warning that a daemon has logged.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct DaemonWarning {
+    /// The name of the daemon's program.
+    #[schemars(length(max = 32))]
+    pub daemon: String,
+    /// Its last such line, shortened, and without anything that looks like a secret.
+    #[schemars(length(max = 256))]
+    pub text: String,
+    /// The number of lines that differ from it only in their numbers, including itself.
+    #[schemars(range(min = 1, max = 1000))]
+    pub count: i32,
 }
 
 /// The request and the change after which the agent has last tried the other nodes.

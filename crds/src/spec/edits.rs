@@ -57,6 +57,7 @@ impl PveClusterSpec {
             keep_lost: Vec::new(),
             keep_current: Vec::new(),
             restore_guests: Vec::new(),
+            reissue_authority: false,
         });
         repairs.enabled = true;
         repairs

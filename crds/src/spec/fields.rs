@@ -174,6 +174,7 @@ pub(super) const FIELDS: &[Field] = &[
     plain("spec.repairs.keepLost", Request),
     plain("spec.repairs.keepCurrent", Request),
     plain("spec.repairs.restoreGuests", Request),
+    plain("spec.repairs.reissueAuthority", Request),
     plain("spec.acceptedRisks", Policy),
     plain("spec.acceptedProblems[].code", Policy),
     plain("spec.acceptedProblems[].node", Policy),

@@ -4,8 +4,10 @@
 //! `PVECM_FAULT='WORDS|WORDS'` selects the rows that have any of these in their causes or their text.
 
 mod advice;
+mod authority;
 mod fail2ban;
 pub mod faults;
+mod guests;
 mod idle;
 mod last_boot;
 mod notifications;
@@ -201,13 +203,25 @@ fn the_cards_below_a_bond_and_open_vswitch_on_an_own_kernel_are_named() -> Resul
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn faults_of_two_nodes_with_one_link_and_a_witness_are_named() -> Result<()> {
-    let build = || {
-        let lab =
-            Lab::up(Options { witnesses: 1, ..Options::scenario("health-pair") }, &mut |_| ())?;
-        form(&lab, with_qdevice(&lab, &["n1", "n2"], "w1", "Auto")?)?;
-        Ok(lab)
-    };
-    check_all(build, faults::pair::ALL)
+    check_all(|| pair_with_witness("health-pair"), faults::pair::ALL)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn corosync_and_the_linter_are_quoted() -> Result<()> {
+    check_all(|| three_nodes("health-quote"), faults::quotes::OF_THREE_NODES)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn unforeseen_faults_of_corosync_pmxcfs_and_ssh_are_quoted() -> Result<()> {
+    check_all(|| three_nodes("health-rare"), faults::quotes::UNFORESEEN)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_daemons_of_the_qdevice_are_quoted() -> Result<()> {
+    check_all(|| pair_with_witness("health-qnetd"), faults::quotes::OF_THE_QDEVICE)
 }
 
 #[test]
@@ -246,6 +260,13 @@ fn unforeseen_faults_of_sshd_bring_their_evidence() -> Result<()> {
 pub fn three_nodes(name: &str) -> Result<Lab> {
     let lab = Lab::up(Options { witnesses: 1, ..Options::scenario(name) }, &mut |_| ())?;
     form(&lab, two_links())?;
+    Ok(lab)
+}
+
+/// Two nodes with one link and the witness w1. n3 is a spare machine.
+fn pair_with_witness(name: &str) -> Result<Lab> {
+    let lab = Lab::up(Options { witnesses: 1, ..Options::scenario(name) }, &mut |_| ())?;
+    form(&lab, with_qdevice(&lab, &["n1", "n2"], "w1", "Auto")?)?;
     Ok(lab)
 }
 

@@ -5,7 +5,7 @@ use pvecm_e2e::network::Network::Net1;
 use pvecm_e2e::{Host, Lab, Level, Options, agents, binaries, server};
 
 use crate::adoption::{edit_by_hand, footprint, form, plain};
-use crate::support::{CLUSTER, HOSTS, now_ms, record, undisturbed, wait_for};
+use crate::support::{CLUSTER, HOSTS, judge, now_ms, record, undisturbed, wait_for};
 
 const PAIR: [&str; 2] = ["n1", "n2"];
 const SENDMAIL: &str = "#!/bin/sh\ncat >> /root/mail\n";
@@ -76,6 +76,26 @@ fn work_without_a_server(lab: &Lab) -> Result<()> {
         ensure!(versions.is_empty(), "{name} has loaded {versions:?}");
     }
     Ok(())
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn doctor_on_the_sender_lists_what_its_mail_says_about_another_node() -> Result<()> {
+    let lab = hosts("no-server-mail", 2)?;
+    form(&lab, &PAIR, &plain(2, |n| format!("10.50.0.{n}"), ""))?;
+    lab.on_every_host(|host| {
+        host.write_file("/usr/sbin/sendmail", SENDMAIL.as_bytes(), 0o755)?;
+        agents::put(host, &binaries::package()?)
+    })?;
+    let n2 = lab.host("n2")?;
+    n2.sh(&format!("echo 'name: precious' > {GUEST}; qm start 100"))?;
+    wait_for(&lab, "n2", "grep -aq precious /var/lib/pvecm-agent/history.db")?;
+    n2.sh(&format!("rm {GUEST}"))?;
+    wait_for(&lab, "n1", "grep 'n2 runs guest 100 without a configuration' mail")?;
+    doctor(&lab.host("n1")?, 1, "WRONG health     n2 runs guest 100 without a configuration")?;
+    n2.sh("pvecm-agent files restore 100 --yes")?;
+    wait_for(&lab, "n1", "pvecmctl doctor | grep 'no problem found'")?;
+    judge(&lab, &PAIR)
 }
 
 #[test]

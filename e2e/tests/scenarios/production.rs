@@ -46,6 +46,34 @@ fn pvecmctl_works_on_a_node_without_the_server() -> Result<()> {
     front::run(&lab)
 }
 
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_dead_node_is_deleted_by_hand() -> Result<()> {
+    remove_by_hand("prod-dead", "delnode-of-a-dead-node")
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_running_node_is_deleted_by_hand() -> Result<()> {
+    remove_by_hand("prod-del", "delnode-of-a-running-node")
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_node_is_separated_by_hand() -> Result<()> {
+    remove_by_hand("prod-apart", "separation")
+}
+
+/// Builds four nodes with a QDevice, and takes one step of `manual_removals.yaml`.
+fn remove_by_hand(lab: &str, removal: &str) -> Result<()> {
+    let names = [SET_UP.as_slice(), &["apply", "node-add", "qdevice-add", removal]].concat();
+    let mut steps = Step::all()?;
+    steps.extend(Step::of_file("manual_removals.yaml")?);
+    steps.retain(|step| names.contains(&step.name.as_str()));
+    ensure!(steps.len() == names.len(), "a step of {names:?} is missing");
+    run(site::options(lab, &[]), &steps)
+}
+
 /// Three nodes with the firewall, HA and running guests do nothing for a while.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]

@@ -281,6 +281,9 @@ impl Agent {
         let import_error = repairs.import_error();
         let findings = &monitors.findings(env, ledger_file.ledger());
         let in_stage = executor.is_in_stage(ledger_file.ledger());
+        if !in_stage {
+            monitors.follow_warnings(env, findings, qnetd.client_count(env));
+        }
         notifications.update(env, ledger_file, monitors, findings, in_stage);
         let ledger = ledger_file.ledger();
         let notification_test = notifications.test_result();

@@ -650,6 +650,8 @@ spec:
                                         - trustMachine
                                       - required:
                                         - restoreFiles
+                                      - required:
+                                        - reissueAuthority
                                       properties:
                                         announceAddress:
                                           description: Restart pve-cluster, which reads the node's address at its start, and renew its certificate.
@@ -707,6 +709,9 @@ spec:
                                               type: boolean
                                           required:
                                           - withAll
+                                          type: object
+                                        reissueAuthority:
+                                          description: Replace the certificate of the cluster's authority by one with the same key and subject.
                                           type: object
                                         replaceDatabase:
                                           description: Back up a database that pmxcfs cannot open, and fetch the other members' copy.

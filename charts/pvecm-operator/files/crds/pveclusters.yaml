@@ -616,6 +616,9 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
+                  reissueAuthority:
+                    description: Whether the operator plans to reissue a certificate authority that strict clients reject. One that expires needs no such request.
+                    type: boolean
                   restoreGuests:
                     description: The IDs of earlier configurations of guests that are to be restored. Each `PveHost` offers them in `status.health.guestChanges`. An ID works once, and is ignored afterwards.
                     items:

@@ -2325,6 +2325,32 @@ spec:
                     - change
                     - request
                     type: object
+                  warnings:
+                    description: The rare warnings that corosync, pmxcfs and the QDevice's daemons have logged around the last change of this host's links, membership or findings. The problems quote them.
+                    items:
+                      description: A warning that a daemon has logged.
+                      properties:
+                        count:
+                          description: The number of lines that differ from it only in their numbers, including itself.
+                          format: int32
+                          maximum: 1000.0
+                          minimum: 1.0
+                          type: integer
+                        daemon:
+                          description: The name of the daemon's program.
+                          maxLength: 32
+                          type: string
+                        text:
+                          description: Its last such line, shortened, and without anything that looks like a secret.
+                          maxLength: 256
+                          type: string
+                      required:
+                      - count
+                      - daemon
+                      - text
+                      type: object
+                    maxItems: 16
+                    type: array
                 type: object
                 x-kubernetes-map-type: atomic
               hostname:

@@ -5,8 +5,11 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use pvecm_core::change::ConfText;
 use pvecm_core::conf::Config;
-use pvecm_core::health::{HostHealth, PathTest, Problem, Scope, find_problems};
+use pvecm_core::health::{HostHealth, PathTest, Problem, Scope, Warning, find_problems};
 use pvecm_core::ids::{ConfigVersion, Digest, Fingerprint, HostName};
+use pvecm_core::pve::guest_config::GuestConfig;
+use pvecm_core::pve::guest_needs::{NodeGuests, Placement, PlacementFiles};
+use pvecm_core::pve::references::ReferenceKind;
 use pvecm_core::situation::Situation;
 use pvecm_core::situation::observed::{FileView, HostView, KeyView, ObservedCluster};
 use pvecm_core::situation::qdevice::CertificateView;
@@ -120,6 +123,24 @@ impl Cluster {
             problem.subject.node = Some(format!("n{number}"));
             self.health(number).findings.push(problem);
         }
+    }
+
+    /// The agent of n1 reports the running guest 100 of a node, and a host that has only vmbr0.
+    pub fn add_guest(&mut self, node: &str, config: &str, ha_resources: &str) {
+        let resources = (ReferenceKind::HaResource, ha_resources.to_owned());
+        let files = PlacementFiles { references: [resources].into(), ..PlacementFiles::default() };
+        let mut guests = NodeGuests::default();
+        Placement::new(&files).add(&mut guests, 100, false, &GuestConfig::new(config.as_bytes()));
+        let report = self.health(1).guests.get_or_insert_default();
+        report.interfaces = Some(["vmbr0".to_owned()].into());
+        report.add(node, guests);
+        self.health(1).running_guests = Some([100].into());
+    }
+
+    /// A daemon has logged this line five times.
+    pub fn log(&mut self, number: u32, daemon: &str, text: &str) {
+        let warning = Warning { daemon: daemon.to_owned(), text: text.to_owned(), count: 5 };
+        self.health(number).warnings.push(warning);
     }
 
     /// Lets these nodes form a new membership.

@@ -14,7 +14,7 @@ use super::cluster::{Cluster, file, host_name, standalone};
 use super::{Case, id, link};
 
 pub const TABLES: &[&[Case<Cluster>]] =
-    &[MEMBERSHIP, QUORUM, AGREEMENT, LINKS, QDEVICE, HA, RISKS, TRIALS];
+    &[MEMBERSHIP, QUORUM, AGREEMENT, LINKS, QDEVICE, HA, RISKS, TRIALS, GUESTS, QUOTES];
 
 #[test]
 fn a_next_step_begins_with_what_it_needs() {
@@ -37,6 +37,76 @@ fn a_next_step_begins_with_what_it_needs() {
     full.host(3).disk_file = Some(file(full.text.replace("secauth: on", "secauth: off")));
     assert!(next(&full, Code::ConfigDiffers).starts_with("first make the disk of n3 writable"));
 }
+
+#[test]
+fn guests_on_local_disks_and_warnings_alone_are_no_problem() {
+    let mut cluster = Cluster::running(3);
+    cluster.add_guest("n1", "scsi0: local:100/a.raw\nnet0: bridge=vmbr0", "");
+    cluster.log(1, "corosync", "was not scheduled");
+    assert_eq!(cluster.problems(), []);
+}
+
+#[test]
+fn the_linter_explains_a_loss_of_quorum_that_no_check_does() {
+    let mut cluster = Cluster::running(3);
+    cluster.replace("quorum {", "quorum {\nexpected_votes: 7");
+    lose_quorum(&mut cluster);
+    cluster.log(2, "corosync", "of another failure");
+    let text = cluster.problems()[0].to_string();
+    assert!(text.contains("`expected_votes: 7` needs 4 votes"), "{text}");
+    assert!(text.contains("Next: run `pvecm expected 3` on n1"), "{text}");
+    // Another partition may exist.
+    (1..=3).for_each(|number| cluster.form_partition(&[number]));
+    assert!(!format!("{:?}", cluster.problems()).contains("pvecm expected"));
+}
+
+fn lose_quorum(cluster: &mut Cluster) {
+    for view in cluster.observed.hosts.values_mut() {
+        (view.quorate, view.pmxcfs_writable) = (false, false);
+    }
+}
+
+const GUESTS: &[Case<Cluster>] = &[
+    (
+        Code::NodeOffline,
+        "It has guest 100. HA cannot recover guest 100, because a disk",
+        |cluster| {
+            cluster.isolate_n3(PathTest::Silent);
+            cluster.host(3).connected = false;
+            cluster.add_guest("n3", "scsi0: local:100/a.raw", "vm: 100\n");
+        },
+    ),
+    (
+        Code::NoQuorum,
+        "resets n1 about 60 s after the loss of quorum, which stops guest 100",
+        |it| {
+            lose_quorum(it);
+            it.host(1).ha = HaState::Active;
+            it.add_guest("n1", "", "vm: 100\n");
+        },
+    ),
+    (Code::GuestCannotStart, "For guest 100, n1 lacks the bridge vmbr7", |cluster| {
+        cluster.add_guest("n1", "net0: bridge=vmbr7", "");
+    }),
+    (Code::GuestCannotStart, "HA may be unable to recover guest 100 if n1 fails", |cluster| {
+        cluster.add_guest("n1", "scsi0: local:100/a.raw", "vm: 100\n");
+    }),
+    (Code::StaleEntry, "runs on no other node, and then run `qm unlock 100` on n1", |cluster| {
+        cluster.add_guest("n1", "lock: migrate", "");
+    }),
+];
+
+const QUOTES: &[Case<Cluster>] = &[(
+    Code::LinkFlaps,
+    "restarted. corosync on n3 logged 5 times: not scheduled. Next: remove the cause",
+    |cluster| {
+        let outages = Outages { is_recent: true, count: 5 };
+        cluster.health(1).outages.insert((link(1), id(3)), outages);
+        cluster.log(2, "corosync", "of a node that is not concerned");
+        cluster.log(3, "pmxcfs", "of a daemon that is not concerned");
+        cluster.log(3, "corosync", "not scheduled");
+    },
+)];
 
 const MEMBERSHIP: &[Case<Cluster>] = &[
     (Code::NodeOffline, "n3 is offline", |cluster| {

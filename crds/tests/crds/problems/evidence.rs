@@ -94,7 +94,7 @@ fn the_first_precondition_of_corosync_that_fails_is_the_cause() {
         }),
         (Code::RingNameMoved, lose_names),
         (Code::AuthkeyMissing, |host| host.state.authkey = None),
-        (Code::ConfigRefused, |host| host.inspection.config_refusal = Some("no".to_owned())),
+        (Code::CorosyncStopped, |host| host.inspection.config_refusal = Some("no".to_owned())),
         (Code::CorosyncOutdated, |host| {
             host.state.idle = Some(Idle::Outrun { theirs: 9, mine: 7 });
         }),

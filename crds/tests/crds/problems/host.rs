@@ -14,6 +14,7 @@ use pvecm_core::ids::{Fingerprint, LinkNumber, NodeId};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::{CorosyncView, HostState, InterfaceAddress};
+use pvecm_core::pve::guest_needs::NamedNodes;
 use pvecm_core::pve::ha::{HaFiles, unreached};
 use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::{LossDetails, LostWrite, Writing};
@@ -43,6 +44,7 @@ pub struct Host {
     pub last_boot: Option<LastBoot>,
     pub hold: HoldReport,
     pub sightings: Sightings,
+    pub named_nodes: NamedNodes,
 }
 
 impl Host {
@@ -85,6 +87,7 @@ impl Host {
         (facts.trials, facts.last_boot) = (self.trials.as_ref(), self.last_boot.as_ref());
         facts.hold = Some(&self.hold);
         facts.sightings = Some(&self.sightings);
+        facts.named_nodes = Some(&self.named_nodes);
         findings(&facts)
     }
 
@@ -92,6 +95,12 @@ impl Host {
     pub fn install(&mut self, text: &str) {
         let file = Some(ConfFile::from(text.as_bytes().to_vec()));
         (self.state.pmxcfs_conf, self.state.disk_conf) = (file.clone(), file);
+    }
+
+    /// Takes the last brace out of corosync.conf, which corosync then refuses.
+    pub fn drop_brace(&mut self) {
+        self.install(corosync_conf(3).trim_end_matches(['}', '\n']));
+        self.inspection.config_refusal = Some("Missing closing brace".to_owned());
     }
 
     pub fn resolve(&mut self, name: &str, address: &str) {

@@ -8,9 +8,11 @@ use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
 use pvecm_core::node::boot_check::{Held, Idle};
 use pvecm_core::node::ledger::Last;
 use pvecm_core::node::state::{InterfaceAddress, Votes};
+use pvecm_core::pve::guest_needs::PlacementFiles;
 use pvecm_core::pve::ha::HaState;
 use pvecm_core::pve::history::loss::Deletion;
 use pvecm_core::pve::history::paths::Item;
+use pvecm_core::pve::references::ReferenceKind;
 
 use super::host::{DAY_SECS, Host};
 use super::{Case, corosync_conf, id, link};
@@ -165,7 +167,11 @@ const COROSYNC: &[Case<Host>] = &[
     }),
     (Code::ConfigRefused, "It says: Missing closing brace", |host| {
         host.stop_corosync();
-        host.inspection.config_refusal = Some("Missing closing brace".to_owned());
+        host.drop_brace();
+    }),
+    (Code::CorosyncStopped, "Cannot chdir. Next: remove the cause that corosync names", |host| {
+        host.stop_corosync();
+        host.inspection.config_refusal = Some("Cannot chdir".to_owned());
     }),
     (Code::CorosyncHangs, "corosync on n1 does not answer", |host| {
         (host.corosync_hangs, host.pmxcfs_hangs) = (true, true);
@@ -240,6 +246,19 @@ const TRUST: &[Case<Host>] = &[
         let failures = host.trials.iter_mut().flat_map(|it| it.failures.values_mut());
         failures.for_each(|it| it.stop = pvecm_core::health::trials::Stop::OtherCertificate);
     }),
+    (Code::AuthorityRejected, "It lacks the extension `keyUsage`", |host| {
+        host.trust().lacks_key_usage = true;
+    }),
+    (
+        Code::StaleEntry,
+        "name n4, which the nodelist lacks. They are 100-0 in replication",
+        |host| {
+            let job =
+                (ReferenceKind::ReplicationJob, "local: 100-0\n\tsource n1\n\ttarget n4\n".into());
+            let files = PlacementFiles { references: [job].into(), ..PlacementFiles::default() };
+            host.named_nodes = files.named_nodes();
+        },
+    ),
     (Code::AuthorityExpires, "is valid only until 1971-01-01", |host| {
         host.inspection.now_secs = 360 * DAY_SECS;
     }),

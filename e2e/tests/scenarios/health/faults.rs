@@ -8,6 +8,7 @@ pub mod kernel;
 pub mod network;
 pub mod pair;
 pub mod pmxcfs;
+pub mod quotes;
 pub mod trials;
 pub mod trust;
 pub mod verdict;

@@ -49,7 +49,7 @@ fn a_dismissed_crash_hides_no_other_and_a_shutdown_without_a_journal_is_none() -
     wait_healthy(&lab)
 }
 
-fn editable_cluster(name: &str) -> Result<Lab> {
+pub fn editable_cluster(name: &str) -> Result<Lab> {
     let lab = lab(name)?;
     let mut spec = two_links();
     spec["spec"]["repairs"] = json!({"enabled": true});

@@ -93,9 +93,13 @@ fn all_nodes() -> Vec<String> {
 }
 
 impl Step {
-    /// Reads the file at run time, so that an edit of a step needs no compilation.
     pub fn all() -> Result<Vec<Self>> {
-        let path = repository().join("e2e/tests/scenarios/production/steps.yaml");
+        Self::of_file("steps.yaml")
+    }
+
+    /// Reads the file at run time, so that an edit of a step needs no compilation.
+    pub fn of_file(name: &str) -> Result<Vec<Self>> {
+        let path = repository().join("e2e/tests/scenarios/production").join(name);
         serde_yaml::from_str(&fs::read_to_string(&path)?)
             .with_context(|| format!("cannot parse {}", path.display()))
     }

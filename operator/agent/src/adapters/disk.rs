@@ -118,6 +118,7 @@ impl Disk for RealDisk {
             Rejected::LocalConf => "rejected-local-corosync.conf",
             Rejected::Authkey => "rejected-authkey",
             Rejected::Hosts => "rejected-hosts",
+            Rejected::Authority => "rejected-pve-root-ca.pem",
         };
         make_backups()?;
         replace_file(Path::new(&format!("{}.{name}", prefix(attempt))), bytes, 0o400)

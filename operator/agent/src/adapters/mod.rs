@@ -3,6 +3,7 @@
 
 mod archive;
 mod atomic_file;
+mod authority;
 mod boot_log;
 mod boot_query;
 mod ceph;

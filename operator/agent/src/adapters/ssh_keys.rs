@@ -15,6 +15,7 @@ use pvecm_core::ids::Digest;
 use pvecm_core::node::root_keys::{Revocation, RootKey, key_data, key_digest};
 
 use super::atomic_file::read_optional;
+use super::authority;
 use super::boot_query::asks_only;
 use super::cluster_file::read_cluster_file;
 use super::command::{in_own_unit, run, run_within};
@@ -201,6 +202,13 @@ impl SshTrust for NodeTrust {
         daemons.args(["reload-or-restart", "pvedaemon", "pveproxy"]);
         run_within(daemons, UPDATE_TIMEOUT)
             .map_err(|error| error.of("systemctl reload-or-restart pvedaemon pveproxy"))
+    }
+
+    fn reissue_authority(&self, keep: &dyn Fn(&[u8]) -> io::Result<()>) -> Result<(), HostError> {
+        let path = self.cluster.root().join(authority::FILE);
+        let new = authority::reissued(self.cluster.root())?;
+        keep(read(&path)?.as_bytes())?;
+        Ok(self.cluster.put(&path, new.as_bytes())?)
     }
 
     fn root_key(&self) -> Option<Digest> {

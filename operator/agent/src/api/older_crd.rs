@@ -22,6 +22,7 @@ fn to_85b297fa(status: &mut PveHostStatus) {
         health.known_copy = None;
         health.guest_table = None;
         health.maintenance_ceph = None;
+        health.warnings.clear();
         health.old_machine_ids.clear();
     }
 }

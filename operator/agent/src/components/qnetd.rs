@@ -143,6 +143,12 @@ impl Qnetd {
         work().map_err(record).ok()
     }
 
+    /// The number of connected nodes. `None` unless this host is a witness whose QNetd runs.
+    pub fn client_count(&self, env: &Env) -> Option<usize> {
+        let serves = env.api.is_witness() && env.host.issuer.serves();
+        serves.then(|| self.clients.values().map(BTreeSet::len).sum())
+    }
+
     /// Why this witness is not ready.
     pub fn fault(&self, host: &Host) -> Option<&QnetdFault> {
         if !serves(host) {

@@ -6,10 +6,20 @@ use std::io;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::state::HostState;
 use pvecm_core::pve::guest_config::GuestConfig;
-use pvecm_core::pve::guest_needs::{GuestReport, NodeGuests, Placement, PlacementFiles};
+use pvecm_core::pve::guest_needs::{
+    GuestReport, NamedNodes, NodeGuests, Placement, PlacementFiles,
+};
 use pvecm_core::pve::references::ReferenceKind;
 
-use crate::ports::Host;
+use crate::ports::{Host, Source};
+
+/// The result of one reading.
+#[derive(Debug, Default)]
+pub struct GuestFacts {
+    /// The first node's guests have all their locks, also those that a task holds.
+    pub report: GuestReport,
+    pub named_nodes: NamedNodes,
+}
 
 /// This node, followed by the nodes that it misses. Their agents may be unable to report.
 pub fn reported_nodes(state: &HostState) -> Vec<String> {
@@ -22,9 +32,8 @@ pub fn reported_nodes(state: &HostState) -> Vec<String> {
     nodes
 }
 
-/// Opens the file of each guest of these nodes. The first node's guests have all their locks, also
-/// those that a task holds.
-pub fn read_guests(host: &Host, nodes: &[String]) -> io::Result<GuestReport> {
+/// Opens the file of each guest of these nodes.
+pub fn read_guests(host: &Host, nodes: &[String]) -> io::Result<GuestFacts> {
     let owners = host.node_files.guests()?;
     let files = read_placement_files(host)?;
     let placement = Placement::new(&files);
@@ -34,7 +43,18 @@ pub fn read_guests(host: &Host, nodes: &[String]) -> io::Result<GuestReport> {
         guests.retain_locks(|_, _| Some(node) == nodes.first());
         report.add(node, guests);
     }
-    Ok(report)
+    Ok(GuestFacts { report, named_nodes: files.named_nodes() })
+}
+
+/// Reads everything at once, for a command. A lock counts as unheld if no task runs at this moment.
+pub fn read_once(host: &Host, state: &HostState) -> Option<GuestFacts> {
+    state.inventory.as_ref()?;
+    let nodes = reported_nodes(state);
+    let mut facts = host.ask(Source::Pmxcfs, move |host| read_guests(host, &nodes)).ok()?.ok()?;
+    facts.report.interfaces = host.inspector.interface_names();
+    let may_run_task = host.guests.may_run_task();
+    facts.report.nodes.get_mut(&state.hostname)?.retain_locks(|_, _| !may_run_task);
+    Some(facts)
 }
 
 fn read_placement_files(host: &Host) -> io::Result<PlacementFiles> {

@@ -26,3 +26,4 @@ pub(crate) mod silence;
 pub(crate) mod small_file;
 pub(crate) mod trials;
 pub(crate) mod used_ids;
+pub(crate) mod warnings;

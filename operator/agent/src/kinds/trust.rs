@@ -1,4 +1,4 @@
-//! Corrects /etc/hosts, and renews this node's SSH keys and certificate in the cluster.
+//! Corrects /etc/hosts, and renews this node's SSH keys, its certificate and the cluster's authority.
 
 use pvecm_core::change::MovedName;
 use pvecm_core::node::trust::corrected_hosts;
@@ -67,4 +67,14 @@ pub async fn update(
         tracing::warn!(%error, "pveproxy still uses the old certificate");
     }
     Ok(())
+}
+
+/// Keeps the old certificate among the backups. The one write is atomic, so it needs no rollback.
+pub async fn reissue_authority(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
+    let attempt = task.pending.attempt;
+    let reissue = async move |host: Host| {
+        let keep = |old: &[u8]| host.disk.keep_rejected(attempt, Rejected::Authority, old);
+        Ok(host.trust.reissue_authority(&keep)?)
+    };
+    write_in_time(host, task, reissue).await.map_err(not_started)
 }

@@ -60,6 +60,8 @@ pub enum Rejected {
     Authkey,
     /// /etc/hosts.
     Hosts,
+    /// /etc/pve/pve-root-ca.pem.
+    Authority,
 }
 
 /// The host's own disk.

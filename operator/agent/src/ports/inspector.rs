@@ -62,6 +62,11 @@ pub trait Inspector: Send + Sync {
     fn server_log(&self, _server: Server) -> Vec<LogLine> {
         Vec::new()
     }
+    /// The warnings and errors that a unit has logged in the last seconds, since its start if it runs.
+    /// Runs a program.
+    fn unit_warnings(&self, _unit: Unit, _secs: u64) -> Vec<LogLine> {
+        Vec::new()
+    }
     /// The kernel's warnings of the last hour. Runs a program.
     fn kernel_warnings(&self) -> Vec<String> {
         Vec::new()

@@ -13,6 +13,8 @@ pub enum Note {
     HistorySeen,
     /// The last attempt to write the outside copy.
     Copy,
+    /// The problems that only the running agent knows, on a host without a server.
+    Problems,
 }
 
 impl Note {
@@ -22,6 +24,7 @@ impl Note {
             Self::Answers => "/run/pvecm-agent/notes/answers.json",
             Self::HistorySeen => "/run/pvecm-agent/notes/history-seen.json",
             Self::Copy => "/run/pvecm-agent/notes/outside-copy.json",
+            Self::Problems => "/run/pvecm-agent/notes/problems.json",
         }
     }
 }

@@ -18,6 +18,11 @@ pub trait SshTrust: Send + Sync {
     fn share(&self, arrival: Arrival) -> BoxFuture<'_, Result<(), HostError>>;
     /// Makes pvedaemon and pveproxy read the node's certificate again.
     fn reload_daemons(&self) -> Result<(), HostError>;
+    /// Replaces the certificate of the cluster's authority by one with its key and subject, for ten
+    /// years and with `keyUsage`. `keep` first gets the old one. No node's certificate becomes invalid.
+    fn reissue_authority(&self, _keep: &dyn Fn(&[u8]) -> io::Result<()>) -> Result<(), HostError> {
+        Err(io::Error::from(io::ErrorKind::Unsupported).into())
+    }
     /// The digest of root's public key, if there is one.
     fn root_key(&self) -> Option<Digest>;
     /// Saves the administrators' authorized keys before the cluster's files, which contain them,

@@ -243,6 +243,7 @@ impl Action {
         match (self, self.kind().0) {
             (Self::ImportCertificate { .. }, _) => Some(Feature::CertificateImport),
             (Self::CheckImport(_) | Self::ImportGuests(_), _) => Some(Feature::GuestImport),
+            (Self::Repair(RepairAction::ReissueAuthority {}), _) => Some(Feature::AuthorityReissue),
             (Self::Repair(_), Kind::Files) => Some(Feature::FileHistory),
             (Self::Repair(_), _) => Some(Feature::Repairs),
             (Self::EditHost(_), _) => Some(Feature::HostEdits),

@@ -45,6 +45,8 @@ pub enum Feature {
     FileHistory,
     /// Giving the cluster's corosync.conf to a member that lacks the address listed there.
     RenumberedRejoin,
+    /// Reissuing the cluster's certificate authority.
+    AuthorityReissue,
 }
 
 impl Feature {
@@ -62,6 +64,7 @@ impl Feature {
         Self::HostEdits,
         Self::FileHistory,
         Self::RenumberedRejoin,
+        Self::AuthorityReissue,
     ];
 
     const OF_COROSYNC: &[Self] = &[
@@ -92,6 +95,7 @@ impl Feature {
             Self::HostEdits => "HostEdits",
             Self::FileHistory => "FileHistory",
             Self::RenumberedRejoin => "RenumberedRejoin",
+            Self::AuthorityReissue => "AuthorityReissue",
         }
     }
 

@@ -40,6 +40,8 @@ pub enum RepairAction {
         overwrite: BTreeSet<String>,
         dismiss: BTreeSet<String>,
     },
+    /// Replace the certificate of the cluster's authority by one with the same key and subject.
+    ReissueAuthority {},
 }
 
 /// A node whose name has to resolve to another address.
@@ -57,7 +59,7 @@ impl RepairAction {
         match self {
             Self::RestartPmxcfs {} | Self::ReplaceDatabase {} => (Kind::Pmxcfs, true),
             Self::CorrectHosts { .. } | Self::AnnounceAddress {} => (Kind::Trust, true),
-            Self::UpdateTrust { .. } => (Kind::Trust, false),
+            Self::UpdateTrust { .. } | Self::ReissueAuthority {} => (Kind::Trust, false),
             Self::CheckReunion {} => (Kind::Reunite, false),
             Self::Reunite {} => (Kind::Reunite, true),
             Self::Detach { .. } => (Kind::Detach, true),

@@ -4,6 +4,7 @@
 //! A quote appears in API objects, mails and terminals. So it is one line of bounded length, without
 //! control characters, backticks or anything that looks like a secret.
 
+mod routine;
 mod secrets;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,8 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
+
+pub(super) use routine::is_routine;
 
 /// Two quotes and their sentences fit into the 1024 characters of a problem's evidence.
 pub const MOST_CHARS: usize = 380;
@@ -112,7 +115,9 @@ pub fn quote_server(log: &[LogLine], cluster: &[IpNet]) -> String {
 /// Quotes the first errors of a daemon's last lines, because later ones follow from them. Without an
 /// error, quotes the last line.
 pub(super) fn quote_errors(log: &[String]) -> String {
-    let is_error = |line: &&str| ERROR_WORDS.iter().any(|word| line.to_lowercase().contains(word));
+    let is_error = |line: &&str| {
+        !is_routine(line) && ERROR_WORDS.iter().any(|word| line.to_lowercase().contains(word))
+    };
     let lines = distinct_lines(&log.join("\n"));
     let mut errors: Vec<&str> = lines.iter().map(String::as_str).filter(is_error).take(3).collect();
     if errors.is_empty() {

@@ -82,18 +82,21 @@ pub(super) fn all(context: PlanContext<'_>) -> Result<Vec<PendingChange<'_>>, Ob
     all.extend(authkey::plan::goal(context).map(PendingChange::Key));
     all.extend(joiners.map(PendingChange::Join));
     all.extend((!votes.is_empty()).then_some(PendingChange::Votes(votes)));
-    // The QDevice depends on the final set of nodes, so it waits for all joins.
+    let is_unlisted =
+        |gone: &&Member<'_>| !desired.nodes.iter().any(|node| node.host == gone.node.host);
+    let removed = baseline.gone.iter().find(is_unlisted).copied();
+    // The QDevice depends on the final set of nodes, so it waits for all joins. It also waits for a node
+    // that was deleted by hand while it ran, whose corosync-qdevice may still vote.
+    let may_vote = removed.is_some_and(|gone| gone.view.running_version.is_some());
     let has_joins = all.iter().any(|change| matches!(change, PendingChange::Join(_)));
-    if !has_joins {
+    if !has_joins && !may_vote {
         all.extend(qdevice::plan::goal(context).map(PendingChange::Device));
     }
     let datacenter = datacenter::plan::goal(desired, baseline);
     all.extend((!datacenter.is_empty()).then_some(PendingChange::Datacenter(datacenter)));
     all.extend(rolling_restart::goal(desired, baseline).map(PendingChange::Restarts));
     all.extend(outage.map(PendingChange::Outage));
-    let is_unlisted =
-        |gone: &&Member<'_>| !desired.nodes.iter().any(|node| node.host == gone.node.host);
-    all.extend(baseline.gone.iter().find(is_unlisted).copied().map(PendingChange::FinishRemoval));
+    all.extend(removed.map(PendingChange::FinishRemoval));
     // Remove temporary votes only when nothing else is pending, because a retried change would add
     // them again. Only the QDevice comes later, as it does not work while a node has an extra vote.
     if all.iter().all(|change| matches!(change, PendingChange::Device(_))) {

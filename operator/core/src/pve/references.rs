@@ -113,6 +113,12 @@ pub fn references(kind: ReferenceKind, text: &str, node: &str) -> BTreeSet<Refer
     found.into_iter().map(reference).collect()
 }
 
+/// Each node that a file names, with the section that does.
+pub(crate) fn named_nodes(kind: ReferenceKind, text: &str) -> impl Iterator<Item = (&str, &str)> {
+    let lines = values(kind, text);
+    lines.flat_map(|(section, line)| line.tokens().map(move |token| (name_of(token), section)))
+}
+
 /// A section that names only the node that is to be removed from it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{section} in {} names only {node}", kind.file())]

@@ -229,9 +229,9 @@ codes! {
     Retransmits: Warning, Other, [], [],
         "corosync keeps sending messages again, although no link is known to lose packets.";
     Partitioned: Warning, Absence, [], [],
-        "Running nodes form separate memberships, and the checks have found no cause.";
+        "Running nodes form separate memberships. Only corosync.conf or a quoted warning may show why.";
     NoQuorum: Critical, Other, [], [],
-        "The cluster has no quorum, and the checks have found no cause.";
+        "The cluster has no quorum, although no node or link is known to have failed.";
 
     DiskFull: Warning, Files, [DatabaseDamaged, PmxcfsStopped, PmxcfsHangs, PmxcfsOutdated], [],
         "The disk with a node's config.db is full, so pmxcfs cannot store changes.";
@@ -405,4 +405,10 @@ codes! {
         "A machine runs the system disk that its node had before the cluster was rebuilt. It can start guests a second time.";
     CopyNotOutside: Warning, Other, [], [],
         "The outside copy is on a system disk, in the cluster's own Ceph, or on a share that a node serves.";
+    GuestCannotStart: Risk, Other, [], [],
+        "A guest lacks a storage, a bridge or a device on its node, or on a node to which HA would recover it.";
+    StaleEntry: Risk, Other, [], [],
+        "A guest has a lock that no task holds, or a job, a storage or an HA rule names a node that is no member.";
+    AuthorityRejected: Risk, Other, [], [],
+        "The cluster's certificate authority lacks `keyUsage`, so strict clients such as Python 3.13 reject it.";
 }

@@ -69,6 +69,9 @@ pub struct ManagedCluster {
     /// The planner's result, once a decision has needed it. Planning a spec to its end is the most
     /// expensive part of a decision.
     pub(crate) proposal: OnceLock<Proposal>,
+    /// What corosync-qnetd has logged on the cluster's witness.
+    #[doc(hidden)]
+    pub witness_warnings: Vec<crate::health::Warning>,
 }
 
 impl ManagedCluster {

@@ -59,6 +59,29 @@ pub struct HostHealth {
     /// The guests that run on the host, if that is known.
     #[doc(hidden)]
     pub running_guests: Option<BTreeSet<u32>>,
+    /// What its daemons have logged around the last change of its state.
+    #[doc(hidden)]
+    pub warnings: Vec<Warning>,
+}
+
+/// A warning that a daemon has logged.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Warning {
+    /// The name of the daemon's program.
+    pub daemon: String,
+    /// The line, as a quote.
+    pub text: String,
+    /// How often it was logged.
+    pub count: u32,
+}
+
+impl Warning {
+    /// Whether a line differs from it only in its numbers.
+    pub(crate) fn is_like(&self, text: &str) -> bool {
+        let is_word = |character: &char| !character.is_ascii_digit();
+        self.text.chars().filter(is_word).eq(text.chars().filter(is_word))
+    }
 }
 
 impl HostHealth {

@@ -8,6 +8,9 @@ use crate::ids::LinkNumber;
 use crate::reason::code::{Code, Severity};
 use crate::reason::{Means, Precondition, Program, Step, TimelineEntry, compat};
 
+/// The component of a problem with the cluster's self-signed certificate authority.
+pub(crate) const AUTHORITY_FILE: &str = "pve-root-ca.pem";
+
 /// What a problem is about. With no field set, it is the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
@@ -94,6 +97,14 @@ impl Problem {
         matches!(self.code, Code::DiskFull | Code::DiskReadOnly)
             || lacks_name
             || self.code == Code::PackageBroken && is_of_corosync
+    }
+
+    /// Whether it is about a certificate authority that the cluster can reissue by itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_of_own_authority(&self) -> bool {
+        matches!(self.code, Code::AuthorityExpires | Code::AuthorityRejected)
+            && self.subject.component.as_deref() == Some(AUTHORITY_FILE)
     }
 
     pub(crate) fn is_of_ha_daemon(&self) -> bool {

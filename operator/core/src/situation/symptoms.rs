@@ -10,7 +10,7 @@ use crate::situation::problem::Problem;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Symptoms {
-    /// The problems that have lasted, without the risks.
+    /// The problems that have lasted, without the risks whose repair the spec does not ask for.
     pub problems: Vec<Problem>,
     /// The start of the digest of the corosync.conf that the administrator has chosen.
     pub chosen_config: Option<String>,

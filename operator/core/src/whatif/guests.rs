@@ -50,23 +50,24 @@ impl Outcome {
         let remaining: Vec<&str> = remaining.iter().map(|it| it.name.as_str()).collect();
         let reset = without_quorum.iter().map(|it| &it.name);
         let reset = reset.filter(|node| ha.get(*node).is_some_and(|state| state.may_reset()));
-        let halt = if remaining.is_empty() {
-            Some("no node has quorum")
-        } else {
-            ha.values().any(|state| *state == HaState::Disarmed).then_some("HA is disarmed")
-        };
-        let down = self.lost.iter().chain(reset);
-        down.flat_map(|node| of_node(table, node, &remaining, halt)).collect()
+        let of_node =
+            |node: &String| guests_of_failed_node(table, node, &remaining, ha.values().copied());
+        self.lost.iter().chain(reset).flat_map(of_node).collect()
     }
 }
 
-/// `halt` says why HA recovers no guest at all.
-fn of_node(
+/// `remaining` are the nodes with quorum, and `ha` the states of all nodes.
+pub(crate) fn guests_of_failed_node(
     table: &GuestTable,
     node: &str,
     remaining: &[&str],
-    halt: Option<&str>,
+    mut ha: impl Iterator<Item = HaState>,
 ) -> Vec<AffectedGuests> {
+    let halt = if remaining.is_empty() {
+        Some("no node has quorum")
+    } else {
+        ha.any(|state| state == HaState::Disarmed).then_some("HA is disarmed")
+    };
     let row =
         |guests, result, message| AffectedGuests { node: node.into(), guests, result, message };
     let Some(fates) = table.fates(node, remaining) else {

@@ -31,6 +31,7 @@ mod tests;
 
 pub use event::{Asked, Event, Misasked, Side, pairs, singles};
 pub use faults::{Faults, NoBaseline, quorate_partition};
+pub(crate) use guests::guests_of_failed_node;
 #[doc(hidden)]
 pub use guests::{AffectedGuests, GuestResult};
 pub use margin::{Margin, Standing};

@@ -26,7 +26,9 @@ macro_rules! with_settings {
     };
 }
 
-const REMOVE_SETTINGS: Step =
+pub(super) use with_settings;
+
+pub(super) const REMOVE_SETTINGS: Step =
     Sh("n1 n2 n3", "rm -f /run/systemd/system/*.d/fault.conf; systemctl daemon-reload");
 const RESTART_SSHD: Step = Sh("n2", "systemctl restart ssh || true");
 const RESTORE_SSHD: Step = Sh("n2", "rm /etc/ssh/sshd_config.d/0.conf");

@@ -182,6 +182,17 @@ impl Inspector for RealInspector {
         }
     }
 
+    fn unit_warnings(&self, unit: Unit, secs: u64) -> Vec<LogLine> {
+        let since = format!("--since=-{secs}s");
+        // A daemon that runs again has overcome what an earlier run has logged.
+        let run = match fs::read_link(format!("/run/systemd/units/invocation:{}", name(unit))) {
+            Ok(id) => format!("_SYSTEMD_INVOCATION_ID={}", id.display()),
+            Err(_is_stopped) => format!("--unit={}", name(unit)),
+        };
+        // Most of the lines are routine.
+        journal::read(&[&since, "--lines=1000", "--priority=warning", &run])
+    }
+
     fn kernel_warnings(&self) -> Vec<String> {
         let log = journal::read(&["--since=-1h", "--priority=warning", "_TRANSPORT=kernel"]);
         log.into_iter().map(|line| line.text).collect()

@@ -5,6 +5,8 @@ use std::path::Path;
 
 use pvecm_core::health::host::{Certificate, NodeCertificates, TrustFiles};
 use x509_cert::der::DecodePem as _;
+use x509_cert::der::oid::AssociatedOid as _;
+use x509_cert::ext::pkix::KeyUsage;
 
 use crate::adapters::cluster_file::read_cluster_file;
 use crate::adapters::pmxcfs::RealPmxcfs;
@@ -26,17 +28,22 @@ pub(super) fn read(cluster: &RealPmxcfs) -> io::Result<TrustFiles> {
         if is_linked { files.cluster_keys.clone() } else { text(&own)?.unwrap_or_default() };
     if Path::new("/usr/bin/pvecm").exists() {
         let has_key = node.join("pve-ssl.key").metadata().is_ok_and(|key| key.len() > 0);
-        let mut read = |directory: &Path, name: &str| {
-            let found = text(&directory.join(name))?.as_deref().and_then(first_certificate);
+        let authority = text(&root.join("pve-root-ca.pem"))?;
+        let mut read = |name: &str| {
+            let found = text(&node.join(name))?.as_deref().and_then(first_certificate);
             files.lifetimes.extend(found.as_ref().map(|(_, secs)| (name.to_owned(), *secs)));
             io::Result::Ok(found.map(|(certificate, _)| certificate))
         };
         let certificates = NodeCertificates {
-            authority: read(root, "pve-root-ca.pem")?,
-            node: read(&node, "pve-ssl.pem")?.filter(|_| has_key),
-            custom: read(&node, "pveproxy-ssl.pem")?,
+            authority: authority.as_deref().and_then(first_certificate).map(|(it, _)| it),
+            node: read("pve-ssl.pem")?.filter(|_| has_key),
+            custom: read("pveproxy-ssl.pem")?,
         };
         files.certificates = Some(certificates);
+        files.lacks_key_usage = authority.as_deref().and_then(parse_first).is_some_and(|it| {
+            let mut extensions = it.tbs_certificate.extensions.into_iter().flatten();
+            extensions.all(|extension| extension.extn_id != KeyUsage::OID)
+        });
     }
     Ok(files)
 }
@@ -45,12 +52,16 @@ fn text(path: &Path) -> io::Result<Option<String>> {
     Ok(read_cluster_file(path)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
 }
 
-/// A custom certificate is followed by its chain. Returns it with its lifetime in seconds.
-fn first_certificate(pem: &str) -> Option<(Certificate, i64)> {
+/// A custom certificate is followed by its chain.
+fn parse_first(pem: &str) -> Option<x509_cert::Certificate> {
     const END: &str = "-----END CERTIFICATE-----";
     let first = pem.get(pem.find("-----BEGIN CERTIFICATE")?..pem.find(END)? + END.len())?;
-    let parsed = x509_cert::Certificate::from_pem(first).ok()?;
-    let fields = parsed.tbs_certificate;
+    x509_cert::Certificate::from_pem(first).ok()
+}
+
+/// Returns the certificate with its lifetime in seconds.
+fn first_certificate(pem: &str) -> Option<(Certificate, i64)> {
+    let fields = parse_first(pem)?.tbs_certificate;
     let expires_secs = fields.validity.not_after.to_unix_duration().as_secs().try_into().ok()?;
     let begins_secs: i64 =
         fields.validity.not_before.to_unix_duration().as_secs().try_into().ok()?;

@@ -2,6 +2,7 @@
 
 use jiff::SignedDuration;
 use pvecm_core::change::StageResult;
+use pvecm_core::health::host::UnitState;
 use pvecm_core::health::{Code, Problem};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::succession::REPLACEMENT_STEPS;
@@ -215,6 +216,10 @@ fn witness(facts: &Facts) -> Line {
         )
     } else if facts.serves {
         Line::fine(what, "running")
+    } else if facts.qnetd_unit.as_ref().is_some_and(|unit| unit.is_masked) {
+        Line::wrong(what, "masked; run `systemctl unmask corosync-qnetd`")
+    } else if let Some(failure) = facts.qnetd_unit.as_ref().and_then(UnitState::quoted_failure) {
+        Line::wrong(what, format!("{failure}; remove that cause, and the agent starts it again"))
     } else {
         Line::note(what, "not running; the agent starts it when a cluster needs its vote")
     }

@@ -16,20 +16,24 @@ use super::line::Line;
 use super::probes;
 use crate::components::status::{build, own_view};
 use crate::history::recorder::Recorder;
+use crate::host::guest_table::{GuestFacts, read_once};
 use crate::host::identity::Identity;
 use crate::host::inspect::{duplicates, inspect, refusal, stray_arrivals, unloaded_file};
 use crate::host::observe::Observation;
 use crate::host::outside_copy::{hold, old_machines};
 use crate::host::trials::{table_rows, try_members};
+use crate::host::warnings::{LONGEST_PERIOD, read_warnings};
 use crate::ports::{Host, Source};
 
-/// Runs all checks and tests once. `object` is the host's PveHost, if it could be read.
+/// Runs all checks and tests once. `object` is the host's PveHost, if it could be read. `noted` are
+/// the problems that the running agent knows.
 pub(super) async fn diagnose(
     host: &Host,
     Observation { state, silent }: &Observation,
     ledger: &Ledger,
     object: Option<&PveHost>,
     last_boot: Option<&LastBoot>,
+    noted: Vec<Problem>,
 ) -> (Vec<Problem>, Vec<TrialRow>) {
     let mut inspection = inspect(host, state).inspection;
     inspection.duplicates = duplicates(host, state);
@@ -51,6 +55,8 @@ pub(super) async fn diagnose(
     facts.hold = held.as_ref();
     let trials = try_members(host, &facts);
     (facts.trials, facts.last_boot) = (trials.as_ref(), last_boot);
+    let guests = read_once(host, state);
+    facts.named_nodes = guests.as_ref().map(|it| &it.named_nodes);
     let found = findings(&facts);
     let rows = table_rows(state, trials.as_ref());
     let name = facts.node().map_or(state.hostname.as_str(), |node| node.name.as_str());
@@ -62,14 +68,27 @@ pub(super) async fn diagnose(
     scope.may_be_managed = object.is_none() && ledger.digest.is_some();
     scope.answering = probes::answering_peers(host, state, ledger, &tests);
     scope.answering_only_arp = probes::paths_with_only_arp(host, state, &tests);
-    scope.relayed = probes::failures_here(host, state, trials.as_ref());
+    scope.relayed = [probes::failures_here(host, state, trials.as_ref()), noted].concat();
     let mut status = PveHostStatus {
         device: probes::qdevice(host, state).await,
-        health: Some(HostHealth::new(&found, &tests)),
+        health: Some(with_guests_and_warnings(host, guests, HostHealth::new(&found, &tests))),
         ..build::status(state, &Identity::default(), None)
     };
     link_evidence.add_to(&mut status.link_faults);
     (own_view::problems(&name, state, status, &scope), rows)
+}
+
+fn with_guests_and_warnings(
+    host: &Host,
+    guests: Option<GuestFacts>,
+    mut health: HostHealth,
+) -> HostHealth {
+    health.guest_table = guests.map(|it| (&it.report).into());
+    let running = host.guests.running_guests();
+    health.running_guests =
+        running.map(|ids| ids.into_iter().filter_map(|id| id.try_into().ok()).collect());
+    health.warnings = read_warnings(host, false, LONGEST_PERIOD).iter().map(Into::into).collect();
+    health
 }
 
 pub(super) fn problem_line(problem: &Problem) -> Line {

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use pvecm_core::health::Problem;
+use pvecm_core::health::host::UnitState;
 use pvecm_core::health::last_boot::LastBoot;
 use pvecm_core::ids::Fingerprint;
 use pvecm_core::node::ledger::Ledger;
@@ -26,7 +27,8 @@ use crate::host::encryption::SealingKey;
 use crate::host::ledger_file::LedgerFile;
 use crate::host::observe::{Observation, observe_afresh};
 use crate::host::saved_files::store;
-use crate::ports::{Host, Source};
+use crate::host::small_file;
+use crate::ports::{Host, Note, Source, Unit};
 use crate::{STATE_FOLDER, adapters::FileStore};
 
 /// Timeout for local queries.
@@ -104,6 +106,8 @@ pub struct Facts {
     pub units: Option<Units>,
     /// corosync-qnetd runs.
     pub serves: bool,
+    /// Its unit, if that is installed and has ended.
+    pub qnetd_unit: Option<UnitState>,
     /// The agent's persistent state.
     pub held: StoredState,
     /// The fingerprint of the public key with which other hosts encrypt secrets for this one, once
@@ -142,8 +146,10 @@ impl Facts {
         let ledger = held.ledger.as_ref().cloned().unwrap_or_default();
         let object = reach.as_ref().and_then(|reach| Some(&reach.as_ref().ok()?.host));
         let last_boot = current_record(&host).ok().and_then(|record| record.before);
+        let units = units();
+        let noted = noted_problems(&host, &bootstrap, units)?;
         let (problems, trials) =
-            diagnose(&host, &observation, &ledger, object, last_boot.as_ref()).await;
+            diagnose(&host, &observation, &ledger, object, last_boot.as_ref(), noted).await;
         let packages = PACKAGES.into_iter();
         let packages =
             packages.filter_map(|package| Some((package, host.machine.package_version(package)?)));
@@ -161,13 +167,26 @@ impl Facts {
             problems,
             trials,
             last_boot,
-            units: units(),
+            units,
+            qnetd_unit: host.inspector.ended_unit(Unit::Qnetd),
             serves: host.issuer.serves(),
             held,
             sealing_key: sealing_key(Path::new(STATE_FOLDER)),
             machine_id: host.machine.machine_id(),
         })
     }
+}
+
+/// The problems that an agent without a server has noted. The note is old once the agent has stopped.
+fn noted_problems(
+    host: &Host,
+    bootstrap: &BootstrapFile,
+    units: Option<Units>,
+) -> std::io::Result<Vec<Problem>> {
+    if !matches!(bootstrap, BootstrapFile::NotEnrolled) || !units.is_some_and(|it| it.agent_runs) {
+        return Ok(Vec::new());
+    }
+    Ok(small_file::read_json(host, Note::Problems).or_fail()?.unwrap_or_default())
 }
 
 fn read_bootstrap_file(path: &Path, state: &Path) -> BootstrapFile {

@@ -76,6 +76,7 @@ fn healthy() -> Facts {
         },
         units: Some(Units { agent_runs: true, boot_check_enabled: true }),
         serves: false,
+        qnetd_unit: None,
         problems: Vec::new(),
         trials: Vec::new(),
         last_boot: None,
@@ -262,6 +263,13 @@ fn a_witness_needs_qnetd_and_no_cluster_of_its_own() {
         witness(facts);
         facts.packages.insert("corosync-qnetd", "3.0.3".to_owned());
     });
+    one(Wrong, "qnetd: exited with status 1 and logged: NSS error: bad database", |facts| {
+        witness(facts);
+        facts.packages.insert("corosync-qnetd", "3.0.3".to_owned());
+        let unit = facts.qnetd_unit.get_or_insert_default();
+        unit.failure = Some("exited with status 1".to_owned());
+        unit.log = vec!["NSS error: bad database.".to_owned()];
+    });
     let fine = findings(|facts| {
         witness(facts);
         facts.packages.insert("corosync-qnetd", "3.0.3".to_owned());
@@ -362,7 +370,8 @@ async fn a_write_that_hangs_does_not_hide_an_outdated_pmxcfs() {
         fake.world().inject(Fault::DirectoryLocked);
         let host = fake.host();
         let (problems, _) =
-            diagnose(&host, &observe_afresh(&host), &Ledger::default(), None, None).await;
+            diagnose(&host, &observe_afresh(&host), &Ledger::default(), None, None, Vec::new())
+                .await;
         let codes = problems.iter().map(|problem| problem.code.name());
         let of_pmxcfs: Vec<_> = codes.filter(|code| code.starts_with("Pmxcfs")).collect();
         assert_eq!(of_pmxcfs, [expected], "{problems:?}");

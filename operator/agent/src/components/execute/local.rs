@@ -128,6 +128,7 @@ async fn repair(host: &Host, task: &Task<'_>, action: &RepairAction) -> Result<(
         RepairAction::UpdateTrust { renews_certificate } => {
             trust::update(host, task, *renews_certificate).await
         }
+        RepairAction::ReissueAuthority {} => trust::reissue_authority(host, task).await,
         RepairAction::CheckReunion {} => {
             reunite::check(host, &task.pending.stage).map_err(not_started)
         }

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use pvecm_core::pve::guest_needs::GuestReport;
+use pvecm_core::pve::guest_needs::{GuestReport, NamedNodes};
 use tokio::time::Instant;
 
 use crate::components::env::Env;
-use crate::host::guest_table::{read_guests, reported_nodes};
+use crate::host::guest_table::{GuestFacts, read_guests, reported_nodes};
 use crate::host::job::Job;
 
 /// The interfaces and the tasks send no events.
@@ -28,7 +28,7 @@ type Basis = (Option<String>, Vec<String>);
 #[derive(Debug)]
 struct Reading {
     /// `None` if the files were not due.
-    guests: Option<io::Result<GuestReport>>,
+    guests: Option<io::Result<GuestFacts>>,
     interfaces: Option<BTreeSet<String>>,
     may_run_task: bool,
 }
@@ -42,7 +42,7 @@ pub(super) struct GuestTableReader {
     /// The basis of the last reading of the files, and its time.
     read: Option<(Basis, Instant)>,
     /// That reading, with all locks.
-    guests: Option<GuestReport>,
+    guests: Option<GuestFacts>,
     /// Since when each lock has been without a task.
     unheld_since: BTreeMap<(u32, String), Instant>,
     report: Option<GuestReport>,
@@ -52,6 +52,10 @@ impl GuestTableReader {
     /// `None` while the guests are unknown.
     pub const fn report(&self) -> Option<&GuestReport> {
         self.report.as_ref()
+    }
+
+    pub fn named_nodes(&self) -> Option<&NamedNodes> {
+        self.guests.as_ref().map(|facts| &facts.named_nodes)
     }
 
     pub async fn ended(&self) {
@@ -94,7 +98,7 @@ impl GuestTableReader {
 
     fn are_files_due(&self, basis: &Basis) -> bool {
         let Some((read, at)) = &self.read else { return true };
-        let Some(report) = &self.guests else { return at.elapsed() >= INTERVAL };
+        let Some(GuestFacts { report, .. }) = &self.guests else { return at.elapsed() >= INTERVAL };
         let count: usize = report.nodes.values().map(|node| node.guests.len()).sum();
         let pause = PAUSE_PER_GUEST * u32::try_from(count).unwrap_or(u32::MAX);
         let is_quiet = self.seen.as_ref().is_some_and(|(_, at)| at.elapsed() >= QUIET_TIME);
@@ -106,7 +110,8 @@ impl GuestTableReader {
         if let Some(guests) = guests {
             self.guests = guests.ok();
         }
-        self.report = self.guests.clone().map(|guests| GuestReport { interfaces, ..guests });
+        self.report =
+            self.guests.as_ref().map(|it| GuestReport { interfaces, ..it.report.clone() });
         let before = std::mem::take(&mut self.unheld_since);
         let Some(own) = self.report.as_mut().and_then(|it| it.nodes.get_mut(own)) else { return };
         own.retain_locks(|id, lock| {
@@ -136,7 +141,8 @@ mod tests {
         Placement::new(&PlacementFiles::default()).add(&mut guests, 100, false, &config);
         let mut report = GuestReport::default();
         report.add("n1", guests);
-        let mut reader = GuestTableReader { guests: Some(report), ..GuestTableReader::default() };
+        let guests = Some(GuestFacts { report, ..GuestFacts::default() });
+        let mut reader = GuestTableReader { guests, ..GuestTableReader::default() };
         let mut reported = Vec::new();
         for may_run_task in [true, true, true, false, true, false, false, false, true] {
             reader.accept(Reading { guests: None, interfaces: None, may_run_task }, "n1");

@@ -24,6 +24,7 @@ mod rehearsals;
 mod running_config;
 mod trials;
 mod twin;
+mod warnings;
 
 use pvecm_core::health::Problem;
 use pvecm_core::health::host::{HostFacts, findings};
@@ -64,6 +65,7 @@ use rehearsals::Rehearsals;
 use running_config::RunningConfig;
 use trials::TrialMonitor;
 use twin::TwinWatch;
+use warnings::{Signs, WarningMonitor};
 
 /// The state of all monitors.
 #[derive(Debug, Default)]
@@ -91,6 +93,7 @@ pub(crate) struct Monitors {
     far_ends: FarEnds,
     boot: BootMonitor,
     rehearsals: Rehearsals,
+    warnings: WarningMonitor,
 }
 
 impl Monitors {
@@ -218,9 +221,16 @@ impl Monitors {
         facts.server_logs = Some(self.far_ends.logs());
         facts.running_elsewhere = Some(self.guests.running_elsewhere());
         (facts.trials, facts.last_boot) = (self.trials.report(), self.boot.last_boot());
+        facts.named_nodes = self.guest_table.named_nodes();
         facts.hold = self.rebuild.hold();
         facts.sightings = self.rebuild.sightings();
         findings(&facts)
+    }
+
+    /// Follows the daemons' warnings. `clients` is the number of QNetd's clients, if that runs here.
+    pub fn follow_warnings(&mut self, env: &Env, findings: &[Problem], clients: Option<usize>) {
+        let signs = Signs::new(&env.state, &self.link_faults(env), findings, clients);
+        self.warnings.update(&env.host, env.api.is_witness(), signs);
     }
 
     /// The findings, and the facts about the links that the cluster's checks need.
@@ -247,6 +257,7 @@ impl Monitors {
                 .take(4096)
                 .collect()
         });
+        health.warnings = self.warnings.report().iter().map(Into::into).collect();
         health.guest_table = self.guest_table.report().map(Into::into);
         let written = |(id, at): (&u32, &i64)| GuestWritten {
             id: (*id).into(),

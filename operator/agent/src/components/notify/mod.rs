@@ -8,7 +8,7 @@ mod test_message;
 use std::time::Duration;
 
 use pvecm_core::health::notify::{Bulletin, Journal, Message, Schedule, Settings, Situation};
-use pvecm_core::health::{Effect, Problem, Scope};
+use pvecm_core::health::{Code, Effect, Problem, Scope, Severity};
 use pvecm_core::ids::NodeId;
 use pvecm_core::node::succession::REPLACEMENT_STEPS;
 use pvecm_crds::host::{NotificationTest, PveHostStatus};
@@ -22,13 +22,23 @@ use crate::components::status::{build, own_view};
 use crate::host::job::Job;
 use crate::host::ledger_file::LedgerFile;
 use crate::host::paths::any_answers;
-use crate::ports::{Notification, Source};
+use crate::ports::{Note, Notification, Source};
 
 /// After a failure, another node gets this long to send.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 /// How often root's mail address is read, which the mail needs if /etc/pve does not work.
 const RECIPIENT_INTERVAL: Duration = Duration::from_mins(10);
+
+/// One look at a host does not show these.
+const FOUND_OVER_TIME: [Code; 6] = [
+    Code::LinkFlaps,
+    Code::LinkLossy,
+    Code::LinkSlow,
+    Code::Retransmits,
+    Code::StatusDaemonStuck,
+    Code::HaStateNotReached,
+];
 
 impl Topic for Bulletin {
     const KEY: &'static str = "health";
@@ -70,7 +80,23 @@ impl Diagnosis {
         }
         scope.relayed = relayed;
         let problems = own_view::problems(&env.name, &env.state, status.clone(), &scope);
-        Self { settings: settings.clone(), status, relayed: scope.relayed, problems }
+        let diagnosis =
+            Self { settings: settings.clone(), status, relayed: scope.relayed, problems };
+        if !settings.is_managed() {
+            diagnosis.leave_note(env);
+        }
+        diagnosis
+    }
+
+    /// A message without a server refers to `doctor` on its sender, which has to list the same problems.
+    fn leave_note(&self, env: &Env) {
+        let lasting = self.problems.iter().filter(|it| FOUND_OVER_TIME.contains(&it.code));
+        let noted: Vec<&Problem> =
+            self.relayed.iter().chain(lasting).filter(|it| it.severity != Severity::Risk).collect();
+        let bytes = serde_json::to_vec(&noted).unwrap_or_default();
+        if let Err(error) = env.host.notes.write_note(Note::Problems, &bytes) {
+            tracing::warn!(%error, "doctor will not list the problems of the other nodes");
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 //! administrator can decide.
 
 mod addresses;
+mod authority;
 mod choice;
 mod healthy;
 mod lost_writes;
@@ -77,6 +78,7 @@ pub struct Args {
 }
 
 /// One run of the command.
+#[expect(clippy::struct_excessive_bools, reason = "each records another step of the dialogue")]
 struct Session<'a> {
     args: &'a Args,
     editor: &'a Editor,
@@ -91,6 +93,8 @@ struct Session<'a> {
     has_tried: bool,
     /// The conflicts among lost writes were shown. Each run asks once.
     has_shown_conflicts: bool,
+    /// The same for the reissue of the certificate authority.
+    has_offered_reissue: bool,
 }
 
 /// Runs `repair`. The exit code is 0 only if the cluster ends healthy, or is dissolved.
@@ -148,6 +152,7 @@ async fn repair_from(
         has_acted,
         has_tried: false,
         has_shown_conflicts: false,
+        has_offered_reissue: false,
     };
     loop {
         snapshot = match session.follower.next_snapshot().await {
@@ -162,6 +167,9 @@ async fn repair_from(
             }
             Err(error) => return Err(error),
         };
+        if Box::pin(session.request_reissue(&snapshot)).await? {
+            continue;
+        }
         if let Some(verdict) = Box::pin(session.step(&snapshot)).await? {
             return Ok(verdict);
         }
@@ -171,6 +179,23 @@ async fn repair_from(
 }
 
 impl Session<'_> {
+    /// Offers the reissue once all faults are repaired. Returns whether it was requested now.
+    async fn request_reissue(&mut self, snapshot: &ClusterSnapshot) -> anyhow::Result<bool> {
+        let cluster = &snapshot.cluster;
+        if !healthy::is_reported(cluster)
+            || std::mem::replace(&mut self.has_offered_reissue, true)
+            || !authority::is_wanted(cluster, self.args.yes)?
+        {
+            return Ok(false);
+        }
+        if cluster.spec.repairs.as_ref().is_some_and(|it| it.enabled && it.reissue_authority) {
+            self.note_action();
+        } else {
+            self.store(snapshot, |spec| spec.enable_repairs().reissue_authority = true).await?;
+        }
+        Ok(true)
+    }
+
     /// Takes the next step. Returns the verdict once there is none.
     async fn step(&mut self, snapshot: &ClusterSnapshot) -> anyhow::Result<Option<Verdict>> {
         let cluster = &snapshot.cluster;

@@ -44,6 +44,7 @@ pub fn find(
     (scope.namespace, scope.cluster) =
         (Some(seen.key.namespace.clone()), Some(seen.key.name.clone()));
     scope.clocks_ahead.clone_from(&seen.clocks_ahead);
+    scope.witness_warnings.clone_from(&seen.state.witness_warnings);
     scope.plans_repairs = cluster.spec.plans_repairs();
     scope.is_changing = is_changing(seen);
     scope.repair = waiting_repair(seen, status);

@@ -33,6 +33,11 @@ pub fn lint(document: &Document, readers: &[Reader]) -> Vec<Finding> {
     findings
 }
 
+/// Whether corosync refuses the file on any host.
+pub(crate) fn is_refused(document: &Document) -> bool {
+    read(Reader::Corosync3, document).iter().any(|finding| finding.effect == Effect::Refuses)
+}
+
 fn read(reader: Reader, document: &Document) -> Vec<Finding> {
     match reader {
         Reader::Corosync3 => corosync3::findings(document),

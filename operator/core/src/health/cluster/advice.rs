@@ -2,6 +2,8 @@
 //! that is running.
 
 use super::view::Cluster;
+use crate::conf::Document;
+use crate::conf::lint::is_refused;
 use crate::reason::code::{Code, Effect};
 use crate::reason::{Means, Precondition, Step};
 use crate::situation::observed::HostView;
@@ -33,7 +35,9 @@ pub(super) fn fit(cluster: &Cluster<'_>, problems: &mut [Problem]) {
 fn has_refused_the_clusters_file(cluster: &Cluster<'_>, problem: &Problem) -> bool {
     let has_shared_file = |view: &HostView| {
         let files = view.pmxcfs_file.as_ref().zip(view.disk_file.as_ref());
+        let text = view.disk_file.as_ref().and_then(|file| file.text.as_ref());
         files.is_none_or(|(shared, own)| shared.digest == own.digest)
+            && text.is_none_or(|text| is_refused(&Document::parse(text.as_bytes())))
     };
     let mut own = cluster.members.iter().filter(|it| problem.subject.concerns(it.name()));
     problem.code == Code::ConfigRefused && own.any(|it| it.view.is_some_and(has_shared_file))
@@ -53,6 +57,7 @@ const fn needs_quorum(code: Code) -> bool {
             | Code::GuestChangesLost
             | Code::FileChangesLost
             | Code::FilesDeleted
+            | Code::StaleEntry
     )
 }
 

@@ -268,7 +268,7 @@ fn flapping(nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
             .problem(Code::LinkFlaps, &format!("went down {} times this week", place.detail.count))
             .because("It came back each time, and no node was restarted.")
             .then(format!(
-                "replace the cable, or check the switch port, of {} on link {link}",
+                "check the cables, the switch ports and the load of {} on link {link}",
                 place.ends
             ));
         Problem {

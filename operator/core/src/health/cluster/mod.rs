@@ -3,11 +3,13 @@
 mod advice;
 mod agreement;
 mod boots;
+mod guests;
 mod ha;
 mod links;
 mod membership;
 mod qdevice;
 mod quorum;
+mod quotes;
 mod renames;
 mod risks;
 mod stopped_nodes;
@@ -49,9 +51,14 @@ pub fn find_problems(
     boots::merge(&mut cluster);
     renames::explain(&mut cluster);
     cluster.found.extend(risks::check(&cluster));
+    cluster.found.extend(guests::risks(&cluster));
     let mut problems = without_symptoms(std::mem::take(&mut cluster.found));
     quorum::rate(&cluster, &mut problems);
     stopped_nodes::mark_causes(&cluster, &mut problems);
+    guests::add_effects(&cluster, &mut problems);
+    for problem in &mut problems {
+        quotes::add(&cluster, problem);
+    }
     if let Some(name) = &scope.cluster {
         for problem in &mut problems {
             advise_repair(&cluster, name, problem);
@@ -81,7 +88,7 @@ fn advise_repair(cluster: &Cluster<'_>, name: &str, problem: &mut Problem) {
     let repair = |words: &str| Step::new(words, cluster.plugin(&format!("repair {name}")));
     if cluster.scope.plans_repairs && may_have_moved(cluster, problem) {
         problem.set_steps(vec![repair("restore that address, or follow the new one with ")]);
-    } else if problem.code == Code::GuestChangesLost {
+    } else if problem.code == Code::GuestChangesLost || problem.is_of_own_authority() {
         let first = vec![repair("run "), Step::new(". Without the server, ", Means::Manual)];
         problem.set_steps([first, problem.next_steps()].concat());
     } else if lacks_brace(cluster, problem) {

@@ -73,14 +73,16 @@ fn unreachable(cluster: &Cluster<'_>, nodes: &[&str], is_all: bool) -> Option<Pr
     let port = cluster.observed.qnetd_port();
     let evidence = format!("TCP port {port} does not answer to {}.", listed(nodes));
     let witness = cluster.observed.witness.as_ref().filter(|witness| witness.connected);
+    let state = if cluster.scope.witness_warnings.is_empty() { "is stopped" } else { "has failed" };
     Some(match witness.map(|witness| witness.serves) {
         Some(false) => problem(
             Subject::default(),
-            format!("corosync-qnetd is stopped on the witness {address}"),
+            format!("corosync-qnetd {state} on the witness {address}"),
         )
         .because(format!("{evidence} The cluster lacks its vote."))
         .then(
-            "run `systemctl unmask corosync-qnetd; systemctl start corosync-qnetd` on the witness",
+            "run `systemctl unmask corosync-qnetd; systemctl reset-failed corosync-qnetd; \
+             systemctl start corosync-qnetd` on the witness",
         ),
         None if is_all => {
             problem(Subject::default(), format!("The witness {address} gives no vote"))

@@ -8,7 +8,8 @@ use crate::ids::{HostName, LinkNumber, NodeId};
 use crate::reason::Means;
 use crate::reason::code::{Code, Effect};
 use crate::situation::freshness::Freshness;
-use crate::situation::host_health::{HostHealth, PathTest};
+use crate::situation::guest_table::GuestTable;
+use crate::situation::host_health::{HostHealth, PathTest, Warning};
 use crate::situation::observed::{HostView, ObservedCluster};
 use crate::situation::problem::Problem;
 use crate::situation::renames::OpenRename;
@@ -43,6 +44,9 @@ pub struct Scope {
     /// The paths to nodes without a report on which ARP is answered, but neither ping nor TCP.
     #[doc(hidden)]
     pub answering_only_arp: BTreeSet<(LinkNumber, NodeId)>,
+    /// What corosync-qnetd has logged on the witness.
+    #[doc(hidden)]
+    pub witness_warnings: Vec<Warning>,
 }
 
 /// A repair that the operator has planned.
@@ -100,6 +104,7 @@ pub(super) struct Cluster<'a> {
     pub scope: &'a Scope,
     pub renames: Vec<OpenRename<'a>>,
     pub members: Vec<Member<'a>>,
+    pub guests: GuestTable,
     /// The problems so far.
     pub found: Vec<Problem>,
 }
@@ -121,8 +126,9 @@ impl<'a> Cluster<'a> {
         };
         let members = config.nodes.iter().map(member).collect();
         let renames = situation.open_renames().collect();
-        let mut cluster =
-            Self { config, observed, scope, renames, members, found: scope.relayed.clone() };
+        let guests = GuestTable::new(observed, health);
+        let found = scope.relayed.clone();
+        let mut cluster = Self { config, observed, scope, renames, members, guests, found };
         for at in 0..cluster.members.len() {
             let findings = cluster.findings(cluster.members[at]);
             // Such a report is old apart from the findings.

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::facts::{HostFacts, Program, UnitState};
+use crate::conf::Document;
+use crate::conf::lint::is_refused;
 use crate::health::evidence::quote;
 use crate::node::boot_check::Idle;
 use crate::reason::STEP;
@@ -126,6 +128,9 @@ pub(super) fn refusal(facts: &HostFacts<'_>) -> Option<Problem> {
         ""
     };
     let problem = problem.because(format!("It says: {reason}.{runs}"));
+    if !state.disk_conf.as_ref().is_some_and(|file| is_refused(&Document::parse(file))) {
+        return Some(refusal_of_host(facts, problem));
+    }
     Some(if is_own_edit {
         problem.then_run(&format!("cp /etc/pve/corosync.conf /etc/corosync/ && {START}"))
     } else if state.quorate() {
@@ -136,6 +141,17 @@ pub(super) fn refusal(facts: &HostFacts<'_>) -> Option<Problem> {
              refuses it. Then run `{START}` there. Once they have quorum, copy that file to /etc/pve"
         ))
     })
+}
+
+/// corosync's test of a file also fails for the state of its host, such as a missing directory.
+fn refusal_of_host(facts: &HostFacts<'_>, refusal: Problem) -> Problem {
+    const NEXT: &str = "remove the cause that corosync names, and then run ";
+    if facts.state.corosync.is_some() {
+        return refusal.then_use(format!("{NEXT}{STEP}"), [facts.shell("corosync-cfgtool -R")]);
+    }
+    not_running(facts, Code::CorosyncStopped, "cannot start")
+        .because(refusal.evidence)
+        .then_use(format!("{NEXT}{STEP}"), [facts.shell(START)])
 }
 
 pub(super) fn authkey(facts: &HostFacts<'_>) -> Option<Problem> {

@@ -13,6 +13,7 @@ use crate::net::host_files::MissingCard;
 use crate::node::conf_file::ConfFile;
 use crate::node::ledger::Ledger;
 use crate::node::state::{HostState, InterfaceAddress};
+use crate::pve::guest_needs::NamedNodes;
 use crate::pve::ha::Unreached;
 use crate::pve::history::HistoryReport;
 use crate::pve::history::loss::LossDetails;
@@ -68,6 +69,9 @@ pub struct HostFacts<'a> {
     /// The machines from before a rebuild.
     #[doc(hidden)]
     pub sightings: Option<&'a Sightings>,
+    /// The nodes that the jobs, storages and HA rules name.
+    #[doc(hidden)]
+    pub named_nodes: Option<&'a NamedNodes>,
 }
 
 impl<'a> HostFacts<'a> {
@@ -98,6 +102,7 @@ impl<'a> HostFacts<'a> {
             last_boot: None,
             hold: None,
             sightings: None,
+            named_nodes: None,
         }
     }
 
@@ -431,8 +436,11 @@ pub struct TrustFiles {
     pub accepted_keys: String,
     /// The certificates, on a host that has Proxmox VE's tools.
     pub certificates: Option<NodeCertificates>,
-    /// For how many seconds each certificate was issued, by the name of its file.
+    /// For how many seconds each certificate of the node was issued, by the name of its file.
     pub lifetimes: BTreeMap<String, i64>,
+    /// The cluster's certificate authority has no extension `keyUsage`.
+    #[doc(hidden)]
+    pub lacks_key_usage: bool,
 }
 
 /// The certificates of a node. One that is missing or damaged is `None`.

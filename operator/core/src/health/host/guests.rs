@@ -1,5 +1,7 @@
-//! Guests that run where they should not, and guests that HA fails to start or stop. These checks
-//! need no list of causes.
+//! Guests that run where they should not, guests that HA fails to start or stop, and jobs and rules
+//! for nodes that are gone. These checks need no list of causes.
+
+use std::collections::BTreeSet;
 
 use super::facts::{HostFacts, Unreadable};
 use crate::reason::code::Code;
@@ -11,7 +13,23 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     }
     let found = [runs_twice(facts), without_configuration(facts), unreached(facts)];
     let unchecked = facts.inspection.unreadable.iter().map(|source| unchecked(facts, *source));
-    found.into_iter().flatten().chain(unchecked).collect()
+    found.into_iter().flatten().chain(unchecked).chain(stale_references(facts)).collect()
+}
+
+/// Every node reads the same files, so the problem is about no single node.
+fn stale_references(facts: &HostFacts<'_>) -> Option<Problem> {
+    let members = &facts.state.pmxcfs_conf.as_ref()?.config()?.nodes;
+    let is_member = |name: &str| members.iter().any(|node| node.name.as_str() == name);
+    let stale = facts.named_nodes?.iter().filter(|(node, _)| !is_member(node));
+    let entries = stale.clone().flat_map(|(_, entries)| entries);
+    let entries: BTreeSet<_> =
+        entries.map(|(kind, section)| format!("{section} in {}", kind.file())).collect();
+    entries.first()?;
+    let nodes = listed(stale.map(|(node, _)| node));
+    let headline = format!("Settings in /etc/pve name {nodes}, which the nodelist lacks");
+    let evidence = format!("They are {}. A job for such a node never succeeds.", listed(&entries));
+    let problem = Problem::new(Code::StaleEntry, Subject::default(), headline).because(evidence);
+    Some(problem.then(format!("remove {nodes} from those entries, or delete them")))
 }
 
 /// A check without its input finds nothing, which must not look like health.

@@ -6,7 +6,7 @@ use crate::health::trials::{Function, Stop};
 use crate::node::root_keys::key_data;
 use crate::reason::code::Code;
 use crate::reason::compat::cause_and_fix;
-use crate::situation::problem::{Problem, Subject, listed};
+use crate::situation::problem::{AUTHORITY_FILE, Problem, Subject, listed};
 
 const DAY: i64 = 86_400;
 const WEEK: i64 = 7 * DAY;
@@ -181,20 +181,40 @@ fn certificates(
     let of_custom = of_custom.map(|it| {
         it.then(format!("renew it under System, Certificates of {name} in the web interface"))
     });
-    let authority =
-        authority.as_ref().filter(|it| it.expires_secs < facts.inspection.now_secs + 30 * DAY);
-    let of_authority = authority.map(|authority| {
-        let headline = format!(
-            "The cluster's certificate authority is valid only until {}",
-            authority.expires_on
-        );
-        Problem::new(Code::AuthorityExpires, Subject::default(), headline)
-            .because("It signs no certificate in its last two weeks, so joins and renewals fail.")
-            .then(format!(
-                "move /etc/pve/pve-root-ca.pem away, then run `{RENEW}` on each node in turn"
-            ))
-    });
+    let of_authority = authority.as_ref().and_then(|it| unfit_authority(facts, trust, it));
     [of_node, of_custom, of_authority].into_iter().flatten().collect()
+}
+
+/// The cluster can reissue only an authority that has signed itself.
+fn unfit_authority(
+    facts: &HostFacts<'_>,
+    trust: &TrustFiles,
+    authority: &Certificate,
+) -> Option<Problem> {
+    let Certificate { subject, issuer, expires_secs, expires_on } = authority;
+    let is_own = subject == issuer;
+    let about = Subject::default().part(if is_own { AUTHORITY_FILE } else { issuer });
+    let problem = if *expires_secs < facts.inspection.now_secs + 30 * DAY {
+        let headline =
+            format!("The cluster's certificate authority is valid only until {expires_on}");
+        Problem::new(Code::AuthorityExpires, about, headline)
+            .because("It signs no certificate in its last two weeks, so joins and renewals fail.")
+    } else if trust.lacks_key_usage {
+        let headline = "Strict clients reject the cluster's certificate authority";
+        Problem::new(Code::AuthorityRejected, about, headline).because(
+            "It lacks the extension `keyUsage`, which Python requires from version 3.13 on.",
+        )
+    } else {
+        return None;
+    };
+    Some(problem.then(if is_own {
+        format!(
+            "move /etc/pve/pve-root-ca.pem away and run `{RENEW}` on each node in turn, which \
+             changes each node's fingerprint"
+        )
+    } else {
+        format!("get a new one from its issuer, {issuer}")
+    }))
 }
 
 fn expiry(

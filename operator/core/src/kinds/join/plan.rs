@@ -28,6 +28,7 @@ use crate::situation::desired::{DesiredCluster, DesiredNode};
 pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Proposed>, Obstacle> {
     let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     refuse_away(baseline, node)?;
+    preflight::refuse_deleted(node, context.situation)?;
     let joiner = present(node, context.situation)?;
     preflight::refuse_separated(joiner, observed)?;
     corosync_build::refuse_joiner(&joiner, baseline)?;

@@ -11,6 +11,8 @@ use crate::ids::{ClusterName, HostName};
 use crate::kinds::common::guard::input::{GuardInput, ParsedConfig, Step};
 use crate::kinds::common::guard::votes::is_removed_with_dead_nodes;
 use crate::reason::refusal::Refusal;
+use crate::situation::freshness::Freshness;
+use crate::situation::observed::HostView;
 use crate::situation::qdevice::{AlgorithmWish, DesiredDevice, DeviceWish, SecretView, Voter};
 
 /// Prevents a split brain while a QDevice change propagates. One node with the votes of an `lms`
@@ -213,12 +215,20 @@ fn changes_device(step: &Step<'_>) -> bool {
 }
 
 /// Returns the hosts on which corosync-qdevice may vote before the plan. Dead nodes are skipped
-/// despite their last report, because another guard checks that they are offline.
+/// despite their last report, because another guard checks that they are offline. So is a node that
+/// went off and was then deleted by hand, because no plan can act on it any more.
 fn hosts_with_qdevice_vote(case: &GuardInput<'_>) -> BTreeSet<HostName> {
-    let views = case.situation.observed.hosts.iter();
-    let casts = views.filter(|(_, view)| {
+    let observed = case.situation.observed;
+    let is_deleted = |view: &HostView| {
+        let name = case.situation.node_name(view);
+        let lacks_it =
+            |it: &ParsedConfig| it.config.nodes.iter().all(|it| it.name.as_str() != name);
+        matches!(observed.freshness(view), Freshness::Superseded | Freshness::Disconnected)
+            && case.parent.as_ref().is_some_and(lacks_it)
+    };
+    let casts = observed.hosts.iter().filter(|(_, view)| {
         let runs = view.running_version.is_some() && view.declared_dead().is_none();
-        runs && (view.device.enabled || view.device.alive)
+        runs && (view.device.enabled || view.device.alive) && !is_deleted(view)
     });
     casts.map(|(host, _)| host.clone()).collect()
 }

@@ -18,7 +18,9 @@ pub(crate) fn check_trust(case: &GuardInput<'_>) -> Result<(), Refusal> {
         let is_alone = parts.iter().filter(|other| other.stage == part.stage).count() == 1;
         let fits = match part.action {
             RepairAction::CorrectHosts { moves } => moves.iter().all(is_true),
-            RepairAction::AnnounceAddress {} | RepairAction::UpdateTrust { .. } => is_alone,
+            RepairAction::AnnounceAddress {}
+            | RepairAction::UpdateTrust { .. }
+            | RepairAction::ReissueAuthority {} => is_alone,
             _other => false,
         };
         if !fits {

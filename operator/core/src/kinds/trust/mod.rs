@@ -31,5 +31,7 @@ fn is_trust_problem(code: Code) -> bool {
             | Code::CertificateMissing
             | Code::CertificateExpired
             | Code::CertificateNotLoaded
+            | Code::AuthorityExpires
+            | Code::AuthorityRejected
     )
 }

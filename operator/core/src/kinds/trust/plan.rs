@@ -1,11 +1,13 @@
-//! Plans the correction of /etc/hosts, and of one node's SSH keys and certificate.
+//! Plans the correction of /etc/hosts, of one node's SSH keys and certificate, and of the cluster's
+//! certificate authority.
 
 use std::net::IpAddr;
 
 use ipnet::IpNet;
 
+use crate::change::feature::Feature;
 use crate::change::{MovedName, Plan, Proposed, RepairAction, Risk};
-use crate::health::Code;
+use crate::health::{Code, Problem};
 use crate::kinds::common::plan::baseline::Member;
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
 use crate::situation::Situation;
@@ -40,6 +42,13 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
     if !moved.is_empty() {
         return Some(correct_names(desired, &file, &members, &moved));
     }
+    // A node's certificate cannot be renewed while the authority expires. An older agent could not read
+    // the change.
+    let can_reissue =
+        observed.hosts.values().all(|it| it.fitness.supports(Feature::AuthorityReissue));
+    if can_reissue && symptoms.problems.iter().any(Problem::is_of_own_authority) {
+        return Some(reissue(desired, &file, *members.first()?));
+    }
     members.iter().find_map(|member| {
         let host = &member.node.host;
         let trust = |renews_certificate| RepairAction::UpdateTrust { renews_certificate };
@@ -73,6 +82,14 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
         let stage = file.stage(desired, summary.clone(), risk, [host], action);
         Some(file.plan(desired, summary, vec![stage]))
     })
+}
+
+fn reissue(desired: &DesiredCluster, file: &KnownFile, member: Member<'_>) -> Plan<Proposed> {
+    let summary =
+        "Reissue the cluster's certificate authority with its present key and subject".to_owned();
+    let action = RepairAction::ReissueAuthority {};
+    let stage = file.stage(desired, summary.clone(), Risk::Live, [&member.node.host], action);
+    file.plan(desired, summary, vec![stage])
 }
 
 fn announcement(member: Member<'_>) -> String {

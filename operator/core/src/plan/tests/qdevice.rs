@@ -6,7 +6,7 @@ use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host, id};
 use crate::change::feature::Feature;
 use crate::change::{Action, Course, Plan, Proposed, Stage};
-use crate::conf::{Config, LinkMode};
+use crate::conf::{Config, Document, LinkMode, edit};
 use crate::ids::Digest;
 use crate::plan::{Blocker, is_managed, propose, wishes};
 use crate::reason::Cause;
@@ -592,4 +592,40 @@ fn a_node_with_a_revoked_certificate_gets_a_new_one() {
     assert_eq!(requesting.map(|(host, _)| host.as_str()).collect::<Vec<_>>(), ["n1"]);
     round(&mut world);
     settles(&world);
+}
+
+/// Four nodes with a QDevice, after `pvecm delnode n4`.
+fn after_delnode() -> World {
+    let mut world = World::running(4, &[0]).voting(AlgorithmWish::Auto);
+    let before = world.host(4).clone();
+    world.rewrite(|text| {
+        let shorter = edit::remove_node(&Document::parse(text.as_bytes()), id(4)).unwrap();
+        String::from_utf8(shorter.to_bytes()).unwrap()
+    });
+    for number in 1..=3 {
+        world.host(number).members.remove(&id(4));
+        world.host(number).ring = Some("1.ff".to_owned());
+    }
+    *world.host(4) = before;
+    world
+}
+
+#[test]
+fn a_node_that_was_deleted_while_it_was_off_does_not_keep_the_qdevice() {
+    for is_connected in [true, false] {
+        let mut world = after_delnode();
+        world.host(4).connected = is_connected;
+        let message = blocks(&world, Blocker::HostNotConnected);
+        assert!(message.contains("n4 is off and was deleted from the nodelist"), "{message}");
+        world.desired.nodes.pop();
+        assert!(proven(&world).summary.starts_with("Remove the QDevice"));
+    }
+}
+
+#[test]
+fn a_node_that_was_deleted_while_it_ran_leaves_before_the_qdevice_changes() {
+    let mut world = after_delnode();
+    (world.host(4).members, world.host(4).quorate) = ([id(4)].into(), false);
+    world.desired.nodes.pop();
+    assert!(proven(&world).summary.starts_with("Finish the removal of n4"));
 }

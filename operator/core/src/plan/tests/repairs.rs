@@ -184,3 +184,16 @@ fn a_name_gets_no_successor_outside_the_network_that_the_others_still_use() {
     assert!(without_management_address(&[1, 2, 3]).unwrap().starts_with("Correct /etc/hosts"));
     assert_eq!(without_management_address(&[3]), None);
 }
+
+#[test]
+fn only_an_authority_that_has_signed_itself_is_reissued_and_only_by_new_agents() {
+    let of_component = |component: &str| {
+        let problem = Problem::new(Code::AuthorityExpires, Subject::default().part(component), "");
+        Symptoms { problems: vec![problem], ..Symptoms::default() }
+    };
+    let mut world = cluster();
+    assert!(next(&world, &of_component("pve-root-ca.pem")).unwrap().starts_with("Reissue"));
+    assert!(next(&world, &of_component("CN=Company")).is_err());
+    world.host(3).fitness.features.remove(&crate::change::feature::Feature::AuthorityReissue);
+    assert!(next(&world, &of_component("pve-root-ca.pem")).is_err());
+}

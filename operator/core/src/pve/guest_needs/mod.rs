@@ -5,5 +5,5 @@ mod config;
 mod placement;
 mod report;
 
-pub use placement::{Placement, PlacementFiles};
+pub use placement::{NamedNodes, Placement, PlacementFiles};
 pub use report::{GuestReport, Need, NeedKind, NodeGuests};

@@ -6,13 +6,16 @@ use super::config::{Use, uses};
 use super::report::{Need, NeedKind, NodeGuests};
 use crate::pve::guest_config::{GuestConfig, option};
 use crate::pve::node_settings::SettingKind;
-use crate::pve::references::ReferenceKind;
+use crate::pve::references::{ReferenceKind, named_nodes};
 use crate::pve::sections::{Section, sections};
 
 /// Proxmox VE has this storage even if storage.cfg lacks it.
 const DEFAULT_STORAGE: &str = "dir: local\n";
 /// A hibernated guest and a mounted container have their locks without a task.
 const LASTING_LOCKS: [&str; 2] = ["suspended", "mounted"];
+
+/// The entries that name each node, by its name. An entry is its file and its section.
+pub type NamedNodes = BTreeMap<String, BTreeSet<(ReferenceKind, String)>>;
 
 /// The contents of the files. A missing one is empty.
 #[derive(Debug, Default)]
@@ -27,6 +30,18 @@ impl PlacementFiles {
     /// The kinds of resource mappings.
     pub const MAPPINGS: [SettingKind; 3] =
         [SettingKind::PciMapping, SettingKind::UsbMapping, SettingKind::DirectoryMapping];
+
+    /// The nodes that the jobs, storages and HA rules name.
+    #[must_use]
+    pub fn named_nodes(&self) -> NamedNodes {
+        let mut named = NamedNodes::new();
+        for (kind, text) in &self.references {
+            for (node, section) in named_nodes(*kind, text) {
+                named.entry(node.to_owned()).or_default().insert((*kind, section.to_owned()));
+            }
+        }
+        named
+    }
 
     fn sections(&self, kind: ReferenceKind) -> impl Iterator<Item = Section<'_>> {
         sections(self.references.get(&kind).map_or("", String::as_str))

@@ -213,6 +213,7 @@ mod tests {
             "repairs.chosenConfig",
             "repairs.keepCurrent",
             "repairs.keepLost",
+            "repairs.reissueAuthority",
             "repairs.restoreGuests",
             "rollout.paused",
             "totem.keyGeneration",

@@ -12,12 +12,14 @@ use crate::ids::{HostName, NodeId};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
 use crate::reason::blocker::Blocker;
-use crate::reason::{Cause, Cure, Field, Obstacle, STEP};
+use crate::reason::{Cause, Cure, Field, Means, Obstacle, STEP};
+use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::desired::DesiredNode;
+use crate::situation::freshness::Freshness;
 use crate::situation::join_requirements::{CLOCKS_DIFFER_SECS, Fitness, Package, StrayName};
 use crate::situation::observed::{HostView, ObservedCluster};
-use crate::situation::removed_nodes::was_separated_manually;
+use crate::situation::removed_nodes::{was_removed_by_operator, was_separated_manually};
 
 /// Returns all known reasons why a host cannot join these members now.
 pub fn of_joiner<'a>(
@@ -165,6 +167,30 @@ pub fn refuse_separated(
         node.host
     );
     Err(Obstacle::new(Cause::SeparatedManually, message).cured_by([cure]))
+}
+
+/// Names the cause if a node is to join only because it was deleted by hand after it went off. Its last
+/// report is that of a running member.
+pub fn refuse_deleted(node: &DesiredNode, situation: Situation<'_>) -> Result<(), Obstacle> {
+    let observed = situation.observed;
+    let key = |view: &HostView| view.authkey.map(|key| key.fingerprint);
+    let was_member = |view: &HostView| {
+        matches!(observed.freshness(view), Freshness::Superseded | Freshness::Disconnected)
+            && view.running_version.is_some()
+            && key(view).is_some()
+            && observed.current().any(|(_, member)| key(member) == key(view))
+            && !was_removed_by_operator(view, observed)
+    };
+    if !observed.hosts.get(&node.host).is_some_and(was_member) {
+        return Ok(());
+    }
+    let cure = Means::command(format!("node remove {}", node.name));
+    let message = format!(
+        "{} is off and was deleted from the nodelist, as by `pvecm delnode`, but the spec still \
+         has it; {STEP}",
+        node.name
+    );
+    Err(Obstacle::new(Blocker::HostNotConnected, message).cured_by([cure]))
 }
 
 /// The host must not have any cluster state.

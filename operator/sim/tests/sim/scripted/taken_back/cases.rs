@@ -183,7 +183,7 @@ pub fn policies() -> Vec<Case> {
         "confirmTimeoutSeconds": 20, "drift": "Report", "removal": "CleanReferences",
         "removedSettings": "Keep", "paused": true});
     let repairs = json!({"enabled": true, "chosenConfig": "0123456789ab", "keepLost": ["a"], "keepCurrent": ["b"],
-        "restoreGuests": ["100-c"]});
+        "restoreGuests": ["100-c"], "reissueAuthority": true});
     let edits = [
         json!({"cluster/rollout": rollout, "cluster/deletionPolicy": "Dissolve", "cluster/repairs": repairs}),
         json!({"cluster/clusterName": "prod", "cluster/nodes/2/nodeId": 3,
