@@ -31,8 +31,8 @@ pub use guest_import::{
 pub use guest_table::{GuestNeed, GuestNeedKind, HostGuestTable, NodeGuests};
 pub use ha::{DisarmObstacle, HaState, HostHa};
 pub use health::{
-    DaemonWarning, GuestWritten, HostHealth, HostNotifications, HostTrials, LinkOutages,
-    NotificationTest, PathResult, PathTest,
+    DaemonWarning, GuestWritten, HostHealth, HostInterface, HostNotifications, HostTrials,
+    LinkOutages, NotificationTest, PathResult, PathTest,
 };
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
 pub use lost_writes::{

@@ -1762,6 +1762,26 @@ spec:
                         maxItems: 64
                         type: array
                     type: object
+                  interfaces:
+                    description: The network interfaces, without loopback and those of guests. Empty if they are unknown.
+                    items:
+                      description: A network interface of a host.
+                      properties:
+                        name:
+                          description: Its name.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
+                        portOf:
+                          description: The bridge or bond whose port it is. A port can have no address.
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 256
+                    type: array
                   knownCopy:
                     description: The key and the settings of the outside copy, on every node. They outlast a disabled copy.
                     nullable: true

@@ -125,6 +125,8 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     let Some(reported) = &status.health else { return health };
     health.checks_itself = true;
     health.runs_server = reported.runs_server;
+    health.interfaces =
+        reported.interfaces.iter().map(|it| (it.name.clone(), it.port_of.clone())).collect();
     health.has_outside_copy = reported.known_copy.as_ref().is_some_and(|known| known.is_enabled);
     health.rehearsals =
         reported.rehearsals.as_ref().map(|it| it.answers.iter().map(Into::into).collect());

@@ -1,5 +1,7 @@
 //! What a host reports for the health checks, and what it needs to send notifications.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
 use schemars::JsonSchema;
@@ -95,6 +97,37 @@ pub struct HostHealth {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub pve_version: Option<String>,
+    /// The network interfaces, without loopback and those of guests. Empty if they are unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub interfaces: Vec<HostInterface>,
+}
+
+/// A network interface of a host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct HostInterface {
+    /// Its name.
+    #[schemars(length(min = 1, max = 64))]
+    pub name: String,
+    /// The bridge or bond whose port it is. A port can have no address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub port_of: Option<String>,
+}
+
+impl HostInterface {
+    /// The interfaces for a report. A part of the list would make the others count as missing, so a
+    /// list that is too long is left out.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn list(interfaces: BTreeMap<String, Option<String>>) -> Vec<Self> {
+        if interfaces.len() > 256 {
+            return Vec::new();
+        }
+        interfaces.into_iter().map(|(name, port_of)| Self { name, port_of }).collect()
+    }
 }
 
 /// A warning that a daemon has logged.

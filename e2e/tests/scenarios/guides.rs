@@ -105,7 +105,7 @@ fn inspects(reader: &mut Reader<'_>) -> Result<()> {
         ("status prod", "Ready"),
         ("whatif prod", "not survived: link 0 cut"),
         ("explain prod", CLUSTER),
-        ("pvecmctl check", "3 of 3 connected"),
+        ("pvecmctl check", "checks passed"),
         ("status CLUSTER", "n3"),
         ("whatif CLUSTER", "n3"),
         ("hosts -n NAMESPACE -o wide", "n3"),

@@ -88,3 +88,4 @@ mod transport;
 mod ui;
 mod upgrade;
 mod whatif;
+mod wording;

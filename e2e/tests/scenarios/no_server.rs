@@ -67,6 +67,12 @@ fn work_without_a_server(lab: &Lab) -> Result<()> {
     println!("{mail}");
     ensure!(mail.matches("Subject: ").count() == 2, "expected one mail for each problem");
     n2.heal(Net1)?;
+    n3.sh("pvecmctl notify test && grep '^Subject: n3: test notification' mail")?;
+    n3.sh("pvecmctl help > help; grep 'copy enable' help && ! grep qdevice help")?;
+    n3.sh("! pvecmctl files restore precious 2> error; grep -x 'error: .* its ID, 100' error")?;
+    n3.sh(&format!(
+        "dpkg --purge pvecm-agent | grep 'no further outside copy'; {REINSTALL} | grep ^Next"
+    ))?;
 
     let after = files(lab)?;
     ensure!(after == before, "files were written:\n{before}\n{after}");
@@ -168,7 +174,9 @@ fn adoption_keeps_the_history(n1: &Host<'_>, n2: &Host<'_>) -> Result<()> {
     let log = n2.sh("pvecmctl files log 100")?;
     server::install(n1)?;
     println!("{}", n1.sh("pvecmctl adopt --yes 2>&1")?);
-    n2.sh(&format!("test ! -e {MARKER}; pvecmctl doctor | grep 'managed by PveCluster'"))?;
+    n2.sh(&format!(
+        "test ! -e {MARKER}; pvecmctl doctor --verbose | grep 'managed by PveCluster'"
+    ))?;
     ensure!(n2.sh("pvecmctl files log 100")? == log, "the history differs from:\n{log}");
     n2.sh(&format!("pvecmctl files restore 100 --yes; grep precious {GUEST}")).map(drop)
 }

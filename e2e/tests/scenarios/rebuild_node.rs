@@ -124,11 +124,11 @@ fn repair(lab: &Lab) -> Result<()> {
         Terminal::open(&lab.host("w1")?, "kubectl-pvecm repair --package pvecm-agent.deb")?;
     terminal.answer("Was it reinstalled", "y")?;
     terminal.answer("continue connecting", "yes")?;
-    terminal.answer("has other network cards", "y")?;
+    terminal.answer("has other network interfaces", "y")?;
     terminal.restore_with(["nic3", "nic4"])?;
     terminal.wait_for("rolled back, because 10.50.0.1 no longer answered")?;
     ensure!(state()? == installed, "{:?} is not {installed:?}", state()?);
-    terminal.answer("Assign the cards again?", "y")?;
+    terminal.answer("Assign the interfaces again?", "y")?;
     terminal.restore_with(["nic1", "nic2"])?;
     terminal.wait_for("The files of n3 are restored")?;
     // A repair of the SSH keys may follow the join.
@@ -181,7 +181,7 @@ impl Terminal {
     fn restore_with(&mut self, [first, second]: [&str; 2]) -> Result<()> {
         self.answer("replaces eno1", first)?;
         self.answer("replaces eno2", second)?;
-        self.wait_for("The card eno3 becomes nic0")?;
+        self.wait_for("The interface eno3 becomes nic0")?;
         self.answer("Restore these files on n3?", "y")
     }
 }

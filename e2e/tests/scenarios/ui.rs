@@ -64,7 +64,7 @@ fn a_change_is_approved_and_followed_and_a_cut_link_appears() -> Result<()> {
         println!("the cut link appeared after {:.1} s", began.elapsed().as_secs_f64());
         Ok(())
     })?;
-    browser.sees("[id='node/n3'] .wire.bad", "Link 1, 10.51.0.3: Down", SOON)?;
+    browser.sees("[id='node/n3'] .addresses div:has(.bad)", "10.51.0.3", SOON)?;
     wait_for_every_report_of_the_cut(&mut browser)?;
 
     what_if_agrees(&lab, &mut browser)?;

@@ -35,3 +35,5 @@ mod testing;
 
 /// The directory of the agent's persistent state.
 pub const STATE_FOLDER: &str = "/var/lib/pvecm-agent";
+/// The namespace that `pvecmctl` uses with a server on a node, so that advice need not name it.
+const SERVER_NAMESPACE: &str = "pve";

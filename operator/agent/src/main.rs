@@ -5,9 +5,13 @@ use std::process::{self, ExitCode};
 
 use clap::Parser;
 
-fn main() -> anyhow::Result<ExitCode> {
+fn main() -> ExitCode {
     abort_on_panic();
-    pvecm_agent::commands::cli::Cli::parse().run()
+    pvecmctl::terminal::measure();
+    pvecm_agent::commands::cli::Cli::parse().run().unwrap_or_else(|error| {
+        eprintln!("error: {error:#}");
+        ExitCode::FAILURE
+    })
 }
 
 /// A panic would otherwise end only its own thread or task, and leave an agent that half works.

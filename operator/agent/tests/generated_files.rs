@@ -41,8 +41,8 @@ fn man_pages_match_the_command_line() {
 
 #[test]
 fn pvecmctl_has_the_agents_commands_and_runs_their_advice() {
-    // Only units run these two.
-    assert_listed(Target::Agent, &Cli::command(), &["run", "gate"]);
+    // Only units run the first two. The plugin has `notify` too, and goes first.
+    assert_listed(Target::Agent, &Cli::command(), &["run", "gate", "notify"]);
     assert!(assert_advice_runs(Target::Agent, &Cli::command()) > 20);
 }
 

@@ -34,6 +34,7 @@ use crate::output::program;
 /// Runs the command that the program's arguments name.
 #[must_use]
 pub fn main() -> ExitCode {
+    pvecmctl::terminal::measure();
     exit::code(run())
 }
 
@@ -49,7 +50,11 @@ fn run() -> anyhow::Result<Verdict> {
 }
 
 fn parse(words: impl IntoIterator<Item: Into<OsString> + Clone>) -> Result<cli::Args, clap::Error> {
-    cli::Args::from_arg_matches(&help::grouped(cli::Args::command()).try_get_matches_from(words)?)
+    let command = match program::current() {
+        Program::Front => help::shortened(cli::Args::command()),
+        _ => help::grouped(cli::Args::command()),
+    };
+    cli::Args::from_arg_matches(&command.try_get_matches_from(words)?)
 }
 
 /// Prints a usage error, or the help or version that clap also returns as an error.

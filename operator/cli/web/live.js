@@ -161,7 +161,7 @@ function key(node) {
 function morph(node, model) {
   if (node.isEqualNode(model)) return;
   // After an error, a form has input that the address and its updates do not have.
-  if (node instanceof Element && node.matches(".fields input")) return;
+  if (node instanceof Element && node.matches(".fields :is(input, select)")) return;
   if (!(node instanceof Element && model instanceof Element)) {
     node.nodeValue = model.nodeValue;
     return;

@@ -141,7 +141,7 @@ pub fn assert_advice_runs(target: Target, program: &Command) -> usize {
     seen
 }
 
-/// Asserts that `pvecmctl help --all` lists exactly this program's visible commands, besides those
+/// Asserts that `pvecmctl` lists exactly this program's visible commands, besides those
 /// that are `left_out`.
 #[track_caller]
 pub fn assert_listed(target: Target, program: &Command, left_out: &[&str]) {
@@ -152,7 +152,7 @@ pub fn assert_listed(target: Target, program: &Command, left_out: &[&str]) {
         if routed == target {
             let found = arguments.iter().try_fold(program, |it, word| it.find_subcommand(word));
             assert!(found.is_some(), "there is no command `{}`", entry.name);
-            listed.push(arguments[0]);
+            listed.extend(arguments.first());
         }
     }
     for command in program.get_subcommands().filter(|command| !command.is_hide_set()) {

@@ -15,22 +15,35 @@ pub enum Target {
     Kubectl,
 }
 
+/// The shortest list that has a command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum List {
+    Everyday,
+    /// `help --all`.
+    All,
+    /// The manual page. Advice names these commands where they are needed.
+    Manual,
+}
+
 /// One line of the help.
 #[derive(Debug, Clone, Copy)]
 pub struct Entry {
     /// The words after `pvecmctl`.
     pub name: &'static str,
     pub(crate) purpose: &'static str,
-    /// Whether the short help lists it.
-    pub(crate) is_everyday: bool,
+    pub(crate) list: List,
 }
 
 const fn everyday(name: &'static str, purpose: &'static str) -> Entry {
-    Entry { name, purpose, is_everyday: true }
+    Entry { name, purpose, list: List::Everyday }
 }
 
 const fn other(name: &'static str, purpose: &'static str) -> Entry {
-    Entry { name, purpose, is_everyday: false }
+    Entry { name, purpose, list: List::All }
+}
+
+const fn rare(name: &'static str, purpose: &'static str) -> Entry {
+    Entry { name, purpose, list: List::Manual }
 }
 
 /// The tasks with their commands, in the order of the help.
@@ -39,16 +52,16 @@ pub(crate) const TASKS: [(&str, &[Entry]); 8] = [
         "Find out what is wrong",
         &[
             everyday("status", "Show the problems, quorum and nodes of the cluster"),
-            everyday("doctor", "Check this node, also without the server"),
+            everyday("doctor", "Check this node"),
             everyday("login", "Print a link that logs a browser in to the web page"),
             other("check", "Check the installation, and try SSH between the nodes"),
             other("explain", "Explain what blocks a change"),
             other("whatif", "Predict which failures the cluster survives"),
             other("accept", "Stop listing a warning that you want to live with"),
-            other("notify", "Send a test notification"),
+            other("notify test", "Send a test notification"),
             other("report", "Collect an archive for a bug report"),
-            other("try", "Try port 8006 and root's login at another node"),
-            other("observe", "Print what the agent sees of this node"),
+            rare("try", "Try port 8006 and root's login at another node"),
+            rare("observe", "Print what the agent sees of this node"),
         ],
     ),
     (
@@ -56,10 +69,11 @@ pub(crate) const TASKS: [(&str, &[Entry]); 8] = [
         &[
             everyday("files restore", "Get a guest's configuration or another file back"),
             everyday("files log", "List the changes in /etc/pve"),
-            other("files show", "Print an earlier version of a file"),
-            other("files diff", "Show what has changed in a file"),
-            other("files dismiss", "Give up lost writes"),
-            other("files status", "Show how far the history goes back"),
+            other("files", "Print or compare earlier versions of a file"),
+            rare("files show", "Print an earlier version of a file"),
+            rare("files diff", "Show what has changed in a file"),
+            rare("files dismiss", "Give up lost writes"),
+            rare("files status", "Show how far the history goes back"),
             everyday("repair", "Show each problem with its repair, and ask"),
             everyday("recover", "Restore quorum after nodes have failed permanently"),
         ],
@@ -94,13 +108,14 @@ pub(crate) const TASKS: [(&str, &[Entry]); 8] = [
         "Survive the loss of all nodes",
         &[
             other("copy enable", "Write encrypted copies to a storage"),
-            other("copy disable", "Stop writing copies"),
-            other("copy write", "Write a copy now"),
-            other("copy sheet", "Make a recovery sheet from your own key"),
-            other("copy verify", "Check a copy with its recovery sheet"),
-            other("copy restore", "Put a copy on this new installation"),
-            other("rebuild", "Form the cluster again around that node"),
-            other("copy release-guests", "Let guests and jobs start after a restore"),
+            other("copy", "Check a copy, or restore a new installation from it"),
+            rare("copy disable", "Stop writing copies"),
+            rare("copy write", "Write a copy now"),
+            rare("copy sheet", "Make a recovery sheet from your own key"),
+            rare("copy verify", "Check a copy with its recovery sheet"),
+            rare("copy restore", "Put a copy on this new installation"),
+            rare("copy release-guests", "Let guests and jobs start after a restore"),
+            other("rebuild", "Form the cluster again around a restored node"),
         ],
     ),
     (
@@ -108,45 +123,53 @@ pub(crate) const TASKS: [(&str, &[Entry]); 8] = [
         &[
             other("hosts", "List the hosts and their agents"),
             other("host", "Enrol, upgrade or replace a host, or declare it off"),
-            other("host-edits", "Allow or refuse edits of this node's addresses and name"),
-            other("host-files show", "Print a node's saved network and other files"),
-            other("host-files restore", "Get them back on this node after a reinstallation"),
-            other("enrol", "Connect this host to a server with a bootstrap file"),
-            other("merge-check", "List what stops nodes from joining with their guests"),
-            other("version", "Show the versions of the server and the agents"),
+            other("host-files", "Show or restore a node's saved network files"),
+            rare("host-files show", "Print a node's saved network and other files"),
+            rare("host-files restore", "Get them back on this node after a reinstallation"),
+            rare("host-edits", "Allow or refuse edits of this node's addresses and name"),
+            rare("enrol", "Connect this host to a server with a bootstrap file"),
+            rare("merge-check", "List what stops nodes from joining with their guests"),
+            rare("version", "Show the versions of the server and the agents"),
             other("uninstall", "Stop managing the cluster, and remove the agents"),
         ],
     ),
     (
         "Work with files",
         &[
-            other("export", "Print the spec of the cluster"),
-            other("plan", "Show the changes that a spec leads to"),
-            other("apply", "Apply a spec from a file"),
-            other("import", "Print a spec for a cluster that is not managed"),
+            other("export", "Print the cluster's settings as a file"),
+            other("plan", "Show the changes that such a file leads to"),
+            other("apply", "Apply such a file"),
+            rare("import", "Print such a file for a cluster that is not managed"),
             other("conf", "Lint, compare, edit or convert a corosync.conf"),
         ],
     ),
     (
         "Run the server",
         &[
-            other("server status", "Check its services, certificates and backups"),
-            other("server backup", "Save its data, keys and settings in one file"),
-            other("server restore", "Replace them with those of a backup"),
-            other("server renew", "Renew certificates that expire soon"),
-            other("server init", "Check its settings, and create what is missing"),
-            other("server kubeconfig", "Print credentials for another machine"),
+            other("server", "Check, back up or restore the server"),
+            rare("server status", "Check its services, certificates and backups"),
+            rare("server backup", "Save its data, keys and settings in one file"),
+            rare("server restore", "Replace them with those of a backup"),
+            rare("server renew", "Renew certificates that expire soon"),
+            rare("server init", "Check its settings, and create what is missing"),
+            rare("server kubeconfig", "Print credentials for another machine"),
             other("logins", "List the logins of the web page"),
             other("revoke", "End logins of the web page"),
-            other("ui", "Serve the web page on loopback, with your credentials"),
-            other("kubectl", "Run kubectl with the server's credentials"),
+            rare("ui", "Serve the web page on loopback, with your credentials"),
+            rare("kubectl", "Run kubectl with the server's credentials"),
         ],
     ),
 ];
 
-/// All lines of the help.
+/// All commands.
 pub fn entries() -> impl Iterator<Item = &'static Entry> {
     TASKS.into_iter().flat_map(|(_, entries)| entries)
+}
+
+/// The command that a user means who has left out its first word.
+pub(crate) fn ending_with(word: &str) -> Option<&'static str> {
+    let mut names = entries().map(|entry| entry.name);
+    names.find(|name| name.split(' ').nth(1) == Some(word)).filter(|_| !exists(word))
 }
 
 /// Whether a command begins with this word.
@@ -168,6 +191,12 @@ pub fn route<Word: AsRef<OsStr>>(words: &[Word]) -> (Target, &[Word]) {
         Some("kubectl") => (Target::Kubectl, &words[1..]),
         _ => (Target::Plugin, words),
     }
+}
+
+/// Whether the agent runs this command on a host that has no server.
+pub(crate) fn works_without_server<Word: AsRef<OsStr>>(words: &[Word]) -> bool {
+    let is_notify = words.first().is_some_and(|word| word.as_ref() == "notify");
+    route(words).0 == Target::Agent || is_copy_setting(words) || is_notify
 }
 
 /// Whether this is a `copy` command that concerns the spec. Without a server, the agent has the settings.

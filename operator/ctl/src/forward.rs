@@ -14,6 +14,7 @@ use pvecm_core::node::succession::REPLACEMENT_STEPS;
 
 use crate::commands::{Target, is_copy_setting, route};
 use crate::completion::REQUEST;
+use crate::host_key;
 use crate::location::Server;
 
 /// This variable is set on the server's node.
@@ -50,7 +51,8 @@ pub(crate) fn run(server: &Server, words: &[OsString]) -> Result<ExitCode> {
     let (node, address) = reachable_node(server, &texts, &typed)?;
     let there = format!("Log in to {node}, which has the server, and run `pvecmctl {typed}`");
     let terminals = (stdin().is_terminal(), stdout().is_terminal());
-    let is_only_help = own_words(&texts).iter().any(|it| ["-h", "--help", REQUEST].contains(it));
+    let is_only_help =
+        own_words(&texts).iter().any(|it| ["-h", "--help", "--help-all", REQUEST].contains(it));
     let checked: &[&str] = if is_only_help { &[] } else { &texts };
     if let Some(why) = obstacle(checked).or_else(|| lost_question(checked, terminals)) {
         bail!("{why}. {there}");
@@ -67,7 +69,10 @@ pub(crate) fn run(server: &Server, words: &[OsString]) -> Result<ExitCode> {
     }
     // ssh would otherwise consume the input of the script that calls this program.
     let reads_input = texts.iter().any(|it| matches!(value(it), "-" | "/dev/stdin"));
-    let mut ssh = login(node);
+    let saved_key = host_key::from_history(node);
+    let key_file =
+        saved_key.as_ref().map_or_else(|| host_key::file_of(node), |it| it.path().into());
+    let mut ssh = login(node, &key_file);
     ssh.arg(if has_terminal { "-t" } else { "-T" });
     ssh.args((!has_terminal && !reads_input).then_some("-n"));
     ssh.arg(format!("root@{address}")).arg(remote_line(words, has_terminal)?);
@@ -166,13 +171,11 @@ fn value(word: &str) -> &str {
 }
 
 /// ssh with its options. It ends with this process, and so interrupts the command.
-fn login(node: &str) -> Command {
+fn login(node: &str, key_file: &Path) -> Command {
     let mut ssh = Command::new("setpriv");
     ssh.args(["--pdeathsig", "TERM", "ssh", "-e", "none"]);
     ssh.args(SSH_OPTIONS.map(|option| format!("-o{option}")));
-    // Before Proxmox VE 8.2, all host keys are in the system's file.
-    let files = format!("/etc/pve/nodes/{node}/ssh_known_hosts /etc/ssh/ssh_known_hosts");
-    ssh.args([format!("-oHostKeyAlias={node}"), format!("-oGlobalKnownHostsFile={files}")]);
+    ssh.args(host_key::options(node, key_file));
     ssh
 }
 

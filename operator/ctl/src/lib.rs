@@ -5,9 +5,11 @@ pub mod commands;
 mod completion;
 pub mod forward;
 mod help;
+pub mod host_key;
 mod local;
 mod location;
 pub mod sheet_file;
+pub mod terminal;
 
 use std::ffi::OsString;
 use std::io::{self, Write as _};
@@ -20,7 +22,7 @@ use crate::commands::Target;
 use crate::location::Location;
 
 const INSTALLATION: &str = "On one node, run `apt install ./pvecm-server_*.deb` and then `pvecmctl \
-    adopt`. `pvecmctl doctor` and `pvecmctl files log` work without a server";
+    adopt`. `pvecmctl help` lists what works without a server";
 
 /// Runs the command that the program's arguments name.
 #[must_use]
@@ -40,6 +42,7 @@ pub fn main() -> ExitCode {
 fn run(words: &[OsString]) -> Result<ExitCode> {
     let texts: Vec<&str> = words.iter().map(|it| it.to_str().unwrap_or_default()).collect();
     match texts.as_slice() {
+        [] | ["help" | "-h" | "--help"] if has_only_the_agent() => print(&help::without_server()),
         [] | ["help" | "-h" | "--help"] => print(&help::everyday()),
         ["help" | "-h" | "--help", "--all"] => print(&help::all()),
         ["-V" | "--version"] => print(concat!("pvecmctl ", env!("CARGO_PKG_VERSION"), "\n")),
@@ -48,9 +51,18 @@ fn run(words: &[OsString]) -> Result<ExitCode> {
             Some(candidates) => print(&candidates),
             None => return start(words),
         },
+        [first, rest @ ..] if let Some(meant) = commands::ending_with(first) => {
+            let line = shlex::try_join(meant.split(' ').chain(rest.iter().copied()))?;
+            bail!("there is no command `{first}`; did you mean `pvecmctl {line}`?")
+        }
         _ => return start(words),
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn has_only_the_agent() -> bool {
+    matches!(Location::find(Path::new("/")), Ok(Location::Nowhere))
+        && !local::is_installed(Target::Plugin)
 }
 
 /// A closed pipe is no error, because a reader such as `head` has seen enough.
@@ -67,7 +79,7 @@ fn start(words: &[OsString]) -> Result<ExitCode> {
     match Location::find(Path::new("/"))? {
         Location::Here => Err(local::exec(target, arguments)),
         Location::Nowhere
-            if commands::is_copy_setting(words) && local::is_installed(Target::Agent) =>
+            if commands::works_without_server(words) && local::is_installed(Target::Agent) =>
         {
             Err(local::exec(Target::Agent, arguments))
         }

@@ -48,11 +48,18 @@ impl ChangedSettings {
         let namespace = cluster.namespace().unwrap_or_default();
         let mut subject = Subject::default();
         subject.component = Some(field.clone());
+        if fields::shape(field) == NETWORK {
+            let network = fields::list_keys(field).next().unwrap_or_default();
+            let headline = format!("The nodes still have their addresses in {network}");
+            return Problem::new(code, subject, headline)
+                .because("The cluster's settings no longer list that network.")
+                .then(reset);
+        }
         let [now, before] = [now, before].map(|value| value.unwrap_or("not set"));
-        Problem::new(code, subject, format!("{field} has left the spec, but {effect}"))
+        Problem::new(code, subject, format!("{field} was removed, but {effect}"))
             .because(format!("It is {now} now, and was {before} before the spec changed it."))
             .then_use(
-                format!("{choice}. Edit the spec in its repository, or with {STEP}"),
+                format!("{choice}. To edit the spec, use Git if it is kept there, or else {STEP}"),
                 [Means::command(format!("edit {name} -n {namespace}"))],
             )
     }

@@ -26,7 +26,7 @@ impl ChangedSettings {
         let mut remarks = Vec::new();
         for entry in self.entries.iter().filter(|it| self.reverts(it) && self.is_left_over(it)) {
             let before = entry.before.as_deref().unwrap_or("corosync's default");
-            remarks.push(format!("`{}` has left the spec, and returns to {before}", entry.field));
+            remarks.push(format!("`{}` was removed, and returns to {before}", entry.field));
         }
         remarks
     }

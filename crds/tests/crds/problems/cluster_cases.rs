@@ -276,6 +276,11 @@ const RISKS: &[Case<Cluster>] = &[
         cluster.remove_link_1();
         cluster.replace("secauth: on", "transport: udpu");
     }),
+    (Code::SharedInterface, "Link 1 shares its interface with the storage nas", |cluster| {
+        let view = cluster.host(2);
+        view.cards.insert("eno2".to_owned(), ["10.0.1.2/24".parse().unwrap()].into());
+        view.storage_servers.insert("10.0.1.99".parse().unwrap(), "nas".to_owned());
+    }),
     (Code::MixedVersions, "3.1.9 on n1 and n2; 3.2.0 on n3", |cluster| {
         cluster.host(3).fitness.corosync_version = Some("3.2.0-pve1".to_owned());
     }),

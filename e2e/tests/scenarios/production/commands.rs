@@ -7,7 +7,8 @@ use pvecm_e2e::{binaries, command};
 
 use super::step::Step;
 
-/// The commands that change neither a cluster nor its spec. The one action of `ui` is `approve`.
+/// The commands that change neither a cluster nor its spec. `ui` can only approve. The other buttons
+/// belong to the server's page, and the scenarios `ui::service` press them.
 const CHANGE_NOTHING: [&str; 17] = [
     "check",
     "completion",

@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::Lab;
 
 use crate::support::{CLUSTER, judge, wait_for};
+use crate::wording;
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 const CTRL_C: &str = r"\003";
@@ -41,14 +42,18 @@ fn check(line: &str, output: String, code: i32, phrase: &str) -> Result<String> 
     println!("n2# {line}\n{output}");
     let has_code = output.trim_end().ends_with(&format!("exit code {code}"));
     ensure!(has_code && output.contains(phrase), "`{line}`: expected {code} and `{phrase}`");
-    ensure!(!output.contains("kubectl"), "`{line}` names kubectl, which n2 lacks");
+    wording::check(&output)?;
     Ok(output)
 }
 
 fn reads(lab: &Lab) -> Result<()> {
     let n2 = lab.host("n2")?;
     n2.sh("! command -v kubectl && ! command -v kubectl-pvecm && ! command -v pvecm-server")?;
+    // Proxmox VE ignores this file, so an outdated key there goes unnoticed.
+    n2.sh(r#"echo "n1 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" > /root/.ssh/known_hosts"#)?;
     expect(lab, "pvecmctl status", 0, "`pvecmctl link add NETWORK")?;
+    expect(lab, "pvecmctl restore 200", 2, "`pvecmctl files restore 200`")?;
+    expect(lab, "pvecmctl doctor", 0, "checks passed")?;
     expect(lab, "pvecmctl status wrong", 2, &format!("is {CLUSTER}"))?;
     expect(lab, "pvecmctl help link add", 0, "Usage: pvecmctl link add")?;
     expect(lab, "pvecmctl __complete link a", 0, "add\t")?;
@@ -70,7 +75,10 @@ fn adds_a_link(lab: &Lab) -> Result<()> {
     answer(lab, ADD_LINK, r"n\n", 1, "")?;
     lab.host("n2")?.sh("! grep ring1_addr /etc/pve/corosync.conf")?;
     answer(lab, ADD_LINK, r"y\n", 0, "")?;
-    lab.host("n3")?.sh("corosync-cfgtool -s | grep 10.51.0.3").map(drop)
+    lab.host("n3")?.sh("corosync-cfgtool -s | grep 10.51.0.3")?;
+    let add = "pvecmctl node add root@10.49.0.4 --yes";
+    expect(lab, add, 1, &format!("{add} --allow-host-edits"))?;
+    lab.host("n4")?.sh("! command -v pvecm-agent").map(drop)
 }
 
 fn restores_a_guest(lab: &Lab) -> Result<()> {
@@ -86,10 +94,11 @@ fn restores_a_guest(lab: &Lab) -> Result<()> {
 }
 
 fn repairs(lab: &Lab) -> Result<()> {
-    lab.host("n3")?.sh("systemctl stop pve-cluster
+    // The command runs on the damaged node, which has the server's host key only in its history.
+    lab.host("n2")?.sh("systemctl stop pve-cluster
         head -c 8192 /dev/urandom > /var/lib/pve-cluster/config.db
         systemctl start pve-cluster || true")?;
-    wait_for(lab, "n2", "pvecmctl status | grep 'on n3 is damaged'")?;
+    wait_for(lab, "n2", "pvecmctl status | grep 'on n2 is damaged'")?;
     answer(lab, "pvecmctl repair", r"y\ny\n", 0, "Healthy")?;
     judge(lab, &NODES)
 }

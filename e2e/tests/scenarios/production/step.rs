@@ -11,8 +11,9 @@ use serde::Deserialize;
 
 use super::site;
 use crate::qdevice::kept_quorum;
-use crate::ssh::workstation::{expect_on, pvecm_on};
+use crate::ssh::workstation::{expect_of_pvecmctl, pvecm_on};
 use crate::support::{condition, faults, judge, kubectl, now_ms, wait_for};
+use crate::wording;
 
 /// The time for everything that one command starts.
 const DEADLINE: Duration = Duration::from_mins(8);
@@ -21,7 +22,7 @@ const DEADLINE: Duration = Duration::from_mins(8);
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Step {
     pub name: String,
-    /// Whether the short form has this step.
+    /// Whether the short form has this step. Its output must then have no word of [`wording`].
     #[serde(default)]
     pub short: bool,
     #[serde(rename = "do")]
@@ -43,7 +44,7 @@ pub struct Step {
 #[derive(Deserialize)]
 #[serde(untagged, deny_unknown_fields, rename_all_fields = "camelCase")]
 enum Action {
-    /// Runs the plugin on the desk. Other actions call that host `desk`.
+    /// Runs `pvecmctl` on the desk. Other actions call that host `desk`.
     Plugin {
         run: String,
         #[serde(default)]
@@ -118,7 +119,7 @@ impl Step {
     pub fn run(&self, lab: &Lab) -> Result<()> {
         let began = now_ms();
         let earlier_alarms = self.quiet.then(|| alarms(lab)).transpose()?;
-        self.actions.iter().try_for_each(|action| action.run(lab))?;
+        self.actions.iter().try_for_each(|action| action.run(lab, self.short))?;
         judge(lab, &self.members.iter().map(String::as_str).collect::<Vec<_>>())?;
         self.standalone.iter().try_for_each(|name| judge(lab, &[name]))?;
         let steady = self.members.iter().filter(|name| !self.interrupts.contains(name));
@@ -140,13 +141,14 @@ fn alarms(lab: &Lab) -> Result<BTreeSet<String>> {
 }
 
 impl Action {
-    fn run(&self, lab: &Lab) -> Result<()> {
+    fn run(&self, lab: &Lab, checks_words: bool) -> Result<()> {
         let host = |name: &str| if name == "desk" { site::desk(lab) } else { lab.host(name) };
         match self {
             Self::Plugin { run, exit, says, reboots } => {
                 let says: Vec<&str> = says.iter().map(String::as_str).collect();
                 with_reboots(lab, reboots, || {
-                    expect_on(&site::desk(lab)?, run, *exit, &says).map(drop)
+                    let output = expect_of_pvecmctl(&site::desk(lab)?, run, *exit, &says)?;
+                    if checks_words { wording::check(&output) } else { Ok(()) }
                 })
             }
             Self::Approve { approve_until } => approve_all(lab, approve_until),

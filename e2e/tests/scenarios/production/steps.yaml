@@ -32,6 +32,9 @@
       END
   - {on: [n1, n2, n3, n4], until: iptables-save | grep PVEFW-HOST-IN}
   - rememberGuestsOf: [n1]
+  # The first run ends before it has approved anything, as if its SSH session were closed.
+  - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --package pvecm-agent.deb --yes --timeout 0s
+    exit: 1
   - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --package pvecm-agent.deb --yes
 
 - name: guests
@@ -135,6 +138,7 @@
 - name: link-add
   short: true
   do:
+  - {run: link add 10.51.0.0/24 --interface eth9 --yes, exit: 1, says: [there is no interface eth9, net1, not applied]}
   - run: link add 10.51.0.0/24 --interface net1 --yes
   - run: export > spec.yaml
   - {on: [desk], sh: "sed -i 's/^    number: 1/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
@@ -275,6 +279,18 @@
   - {on: [n3], sh: systemctl --no-block reboot}
   - {run: maintenance end, reboots: [n3]}
 
+# As in every short step, the output is checked for the words of wording.rs.
+- name: read
+  short: true
+  do:
+  - run: status
+  - run: status --links
+  - run: explain
+  - run: history
+  - run: hosts
+  - run: check
+  - run: plan
+
 - name: node-address
   do:
   - {run: node address n4 10.49.0.44 --yes, exit: 1, says: [needs approval]}
@@ -320,7 +336,7 @@
   - {run: check, says: [Health warning, of n1 does not answer]}
   - {run: status --check, exit: 1, says: [PVECM WARNING]}
   - {on: [n1], sh: "iptables -D INPUT -p tcp -m multiport --dports 22,8006 -j DROP"}
-  - {run: check, says: [Health ok]}
+  - {run: check, says: [10 of 10 checks passed]}
 
 - name: host-upgrade
   do:
@@ -353,6 +369,7 @@
   members: [n1, n2, n3]
   standalone: [n4]
   do:
+  - {run: node remove n4 --standalone --share-storage backup --yes --timeout 0s, exit: 1}
   - run: node remove n4 --standalone --share-storage backup --yes
 
 - name: host-remove

@@ -76,9 +76,14 @@ pub fn pvecm(lab: &Lab, arguments: &str) -> Result<Output> {
 
 /// Like [`pvecm`], on another host.
 pub fn pvecm_on(host: &Host<'_>, arguments: &str) -> Result<Output> {
-    let line = format!("kubectl-pvecm {arguments} 2>&1");
+    run_named(host, "kubectl-pvecm", arguments)
+}
+
+/// The plugin chooses its words by the name under which it is started.
+fn run_named(host: &Host<'_>, name: &str, arguments: &str) -> Result<Output> {
+    let line = format!(r#"bash -c 'exec -a "$0" kubectl-pvecm "$@"' {name} {arguments} 2>&1"#);
     let output = host.exec(&["setsid", "--wait", "sh", "-c", &line])?;
-    println!("$ kubectl pvecm {arguments}\n{}", output.stdout);
+    println!("$ {name} {arguments}\n{}", output.stdout);
     Ok(output)
 }
 
@@ -99,7 +104,20 @@ pub fn repeats_no_line(output: &str) -> Result<()> {
 
 /// Like [`expect`], on another host.
 pub fn expect_on(host: &Host<'_>, arguments: &str, code: i32, phrases: &[&str]) -> Result<String> {
-    let output = pvecm_on(host, arguments)?;
+    matching(pvecm_on(host, arguments)?, code, phrases)
+}
+
+/// Like [`expect_on`], with the words of `pvecmctl`.
+pub fn expect_of_pvecmctl(
+    host: &Host<'_>,
+    arguments: &str,
+    code: i32,
+    phrases: &[&str],
+) -> Result<String> {
+    matching(run_named(host, "pvecmctl", arguments)?, code, phrases)
+}
+
+fn matching(output: Output, code: i32, phrases: &[&str]) -> Result<String> {
     let words = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
     let rest = phrases.iter().try_fold(&*words, |rest, it| Some(rest.split_once(it)?.1));
     ensure!(output.code == code && rest.is_some(), "expected {code} and {phrases:?}: {output:?}");

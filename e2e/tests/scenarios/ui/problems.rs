@@ -23,7 +23,7 @@ fn the_first_screen_has_the_problem_and_its_next_step() -> Result<()> {
 
     health::crash(&lab, "n3")?;
     first_screen(&mut browser, "n3 is offline since", "dead-node")?;
-    browser.sees("[id='node/n3'] .wire.bad", "Down", SOON)?;
+    browser.sees("[id='node/n3'] .addresses .bad", "Down", SOON)?;
     lab.expect_critical_problem("NodeOffline");
     health::crash(&lab, "n2")?;
     browser.sees("#faults", "n2 is offline since", SOON)?;

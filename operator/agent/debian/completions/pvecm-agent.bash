@@ -40,6 +40,9 @@ _pvecm__agent() {
             pvecm__agent,host-files)
                 cmd="pvecm__agent__subcmd__host__subcmd__files"
                 ;;
+            pvecm__agent,notify)
+                cmd="pvecm__agent__subcmd__notify"
+                ;;
             pvecm__agent,observe)
                 cmd="pvecm__agent__subcmd__observe"
                 ;;
@@ -163,6 +166,9 @@ _pvecm__agent() {
             pvecm__agent__subcmd__help,host-files)
                 cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__files"
                 ;;
+            pvecm__agent__subcmd__help,notify)
+                cmd="pvecm__agent__subcmd__help__subcmd__notify"
+                ;;
             pvecm__agent__subcmd__help,observe)
                 cmd="pvecm__agent__subcmd__help__subcmd__observe"
                 ;;
@@ -229,6 +235,9 @@ _pvecm__agent() {
             pvecm__agent__subcmd__help__subcmd__host__subcmd__files,show)
                 cmd="pvecm__agent__subcmd__help__subcmd__host__subcmd__files__subcmd__show"
                 ;;
+            pvecm__agent__subcmd__help__subcmd__notify,test)
+                cmd="pvecm__agent__subcmd__help__subcmd__notify__subcmd__test"
+                ;;
             pvecm__agent__subcmd__host__subcmd__edits,allow)
                 cmd="pvecm__agent__subcmd__host__subcmd__edits__subcmd__allow"
                 ;;
@@ -277,6 +286,18 @@ _pvecm__agent() {
             pvecm__agent__subcmd__host__subcmd__files__subcmd__help,show)
                 cmd="pvecm__agent__subcmd__host__subcmd__files__subcmd__help__subcmd__show"
                 ;;
+            pvecm__agent__subcmd__notify,help)
+                cmd="pvecm__agent__subcmd__notify__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__notify,test)
+                cmd="pvecm__agent__subcmd__notify__subcmd__test"
+                ;;
+            pvecm__agent__subcmd__notify__subcmd__help,help)
+                cmd="pvecm__agent__subcmd__notify__subcmd__help__subcmd__help"
+                ;;
+            pvecm__agent__subcmd__notify__subcmd__help,test)
+                cmd="pvecm__agent__subcmd__notify__subcmd__help__subcmd__test"
+                ;;
             *)
                 ;;
         esac
@@ -284,7 +305,7 @@ _pvecm__agent() {
 
     case "${cmd}" in
         pvecm__agent)
-            opts="-h -V --json --help --version run gate enrol host-edits host-files files copy doctor try observe help"
+            opts="-h -V --json --help --version run gate enrol host-edits host-files files copy doctor notify try observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -556,7 +577,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__doctor)
-            opts="-h --bootstrap --json --help"
+            opts="-h --bootstrap --verbose --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -860,7 +881,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__help)
-            opts="run gate enrol host-edits host-files files copy doctor try observe help"
+            opts="run gate enrol host-edits host-files files copy doctor notify try observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1251,6 +1272,34 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__agent__subcmd__help__subcmd__notify)
+            opts="test"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__notify__subcmd__test)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__agent__subcmd__help__subcmd__observe)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
@@ -1541,6 +1590,76 @@ _pvecm__agent() {
             ;;
         pvecm__agent__subcmd__host__subcmd__files__subcmd__show)
             opts="-h --former --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__notify)
+            opts="-h --json --help test help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__notify__subcmd__help)
+            opts="test help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__notify__subcmd__help__subcmd__help)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__notify__subcmd__help__subcmd__test)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__notify__subcmd__test)
+            opts="-h --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

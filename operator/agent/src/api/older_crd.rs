@@ -24,6 +24,7 @@ fn to_85b297fa(status: &mut PveHostStatus) {
         health.maintenance_ceph = None;
         health.warnings.clear();
         health.old_machine_ids.clear();
+        health.interfaces.clear();
     }
 }
 

@@ -4,9 +4,11 @@
 //! this lock cannot be killed. Its process then never ends, and the shell or a pipe waits for it.
 
 use std::io::{self, BufRead, BufReader, Write};
+use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode, Stdio};
 
 use anyhow::{Context as _, bail};
+use pvecmctl::terminal;
 use serde::{Deserialize, Serialize};
 
 /// This variable is set in the second process.
@@ -38,8 +40,11 @@ pub(crate) fn run(error_code: u8, command: impl FnOnce() -> anyhow::Result<Answe
 /// The second process shares none of this one's streams, and nothing waits for its end.
 fn ask_second_process() -> anyhow::Result<Answer> {
     let (reader, writer) = io::pipe()?;
+    let mut words = std::env::args_os();
     Command::new(std::env::current_exe()?)
-        .args(std::env::args_os().skip(1))
+        .arg0(words.next().unwrap_or_default())
+        .args(words)
+        .envs(terminal::width().map(|width| (terminal::COLUMNS, width.to_string())))
         .env(IS_DETACHED, "1")
         .stdin(Stdio::null())
         .stdout(writer.try_clone()?)

@@ -10,6 +10,7 @@ use anyhow::Context;
 use clap::{Parser, Subcommand};
 use pvecm_core::health::trials::Failure;
 use pvecm_core::ids::{HostName, NodeName};
+use pvecm_core::reason::Program;
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 use pvecm_crds::host::PveHostStatus;
 use pvecm_telemetry::{Format, traces};
@@ -23,7 +24,7 @@ use crate::base::detached::{self, Answer};
 use crate::base::watchdog::{LoopHeartbeat, supervise};
 use crate::base::{memory, systemd};
 use crate::commands::enrol::Enrol;
-use crate::commands::{boot_check, copy, doctor, files, host_edits, host_files};
+use crate::commands::{boot_check, copy, doctor, files, host_edits, host_files, notify};
 use crate::components::status::build::status;
 use crate::host::encryption::SealingKey;
 use crate::host::identity::{Identity, Installed};
@@ -39,8 +40,8 @@ use crate::{STATE_FOLDER, api};
 pub struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
-    /// Write the log as JSON.
-    #[arg(long, global = true, env = "PVECM_LOG_JSON")]
+    /// Write the log, and the list of `files log`, as JSON.
+    #[arg(long, global = true, env = "PVECM_LOG_JSON", hide = true)]
     json: bool,
 }
 
@@ -72,9 +73,15 @@ enum Command {
     /// Check this host for problems; exits with 1 if a check fails.
     Doctor {
         /// The bootstrap file from enrolment.
-        #[arg(long, default_value = BOOTSTRAP_PATH)]
+        #[arg(long, default_value = BOOTSTRAP_PATH, hide = true)]
         bootstrap: PathBuf,
+        /// Also list the checks that have passed.
+        #[arg(long)]
+        verbose: bool,
     },
+    /// Test the notifications.
+    #[command(subcommand)]
+    Notify(notify::Command),
     /// Try port 8006 and root's login at another node, as the agent's trials do.
     Try {
         /// The other node.
@@ -125,8 +132,11 @@ impl Cli {
             // The variable is meant for the log of the service, and changes no result.
             Command::Files(command) => command.run(std::env::args_os().any(|it| it == "--json")),
             Command::Copy(command) => command.run(),
-            Command::Doctor { bootstrap } => {
-                let examine = || block_on(doctor::run(&bootstrap));
+            Command::Notify(command) => command.run(),
+            Command::Doctor { bootstrap, verbose } => {
+                let is_front =
+                    std::env::args_os().next().is_some_and(|it| it == Program::Front.name());
+                let examine = || block_on(doctor::run(&bootstrap, is_front && !verbose));
                 return Ok(detached::run(doctor::COULD_NOT_RUN, examine));
             }
             Command::Try { node, address, login } => {

@@ -8,3 +8,4 @@ pub(crate) mod enrol;
 pub(crate) mod files;
 pub(crate) mod host_edits;
 pub mod host_files;
+mod notify;

@@ -42,6 +42,24 @@ impl<'a> GuestIndex<'a> {
             .unwrap_or(LOWEST)
     }
 
+    /// The guests that have this name, or had it when they were deleted.
+    pub fn named(&self, name: &str) -> rusqlite::Result<Vec<u32>> {
+        let mut ids = Vec::new();
+        for &id in self.paths.keys() {
+            let newest = self.versions(id)?.into_iter().rfind(|it| it.kind == Kind::File);
+            let Content::File(bytes) = self.store.content(newest.as_ref())? else { continue };
+            let text = String::from_utf8_lossy(&bytes);
+            let own = text.lines().take_while(|line| !line.starts_with('['));
+            let mut settings = own.filter_map(|line| line.split_once(':'));
+            if settings
+                .any(|(key, value)| matches!(key, "name" | "hostname") && value.trim() == name)
+            {
+                ids.push(id);
+            }
+        }
+        Ok(ids)
+    }
+
     /// The versions of an ID's configuration on all nodes, the oldest first.
     pub fn versions(&self, id: u32) -> rusqlite::Result<Vec<Version>> {
         let mut versions = Vec::new();

@@ -13,7 +13,9 @@ pub enum LedgerError {
     #[error("cannot read or write the agent's state file (ledger.json)")]
     Disk(#[source] std::io::Error),
     /// The file cannot be parsed. Continuing without it could repeat an old change.
-    #[error("the ledger is damaged; the agent changes nothing on this host until it is restored")]
+    #[error(
+        "the agent's state file (ledger.json) is damaged; the agent changes nothing on this host until it is restored"
+    )]
     Damaged(#[source] serde_json::Error),
 }
 

@@ -18,6 +18,10 @@ pub trait Inspector: Send + Sync {
     fn interface_names(&self) -> Option<BTreeSet<String>> {
         None
     }
+    /// The host's own interfaces, each with the bridge or bond whose port it is. Empty if they are unknown.
+    fn interfaces(&self) -> BTreeMap<String, Option<String>> {
+        BTreeMap::new()
+    }
     /// The IPv6 addresses that have failed the kernel's duplicate address detection.
     fn rejected_addresses(&self) -> BTreeSet<IpAddr>;
     /// The route of a socket that is bound to `from`.

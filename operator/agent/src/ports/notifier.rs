@@ -19,6 +19,20 @@ pub struct Notification {
     pub can_read_targets: bool,
 }
 
+impl Notification {
+    /// The test that a node sends for a cluster, or for itself.
+    pub(crate) fn test(cluster: &str, node: &str, can_read_targets: bool) -> Self {
+        Self {
+            severity: None,
+            subject: format!("{cluster}: test notification"),
+            body: format!(
+                "This test was sent by {node}. Notifications about the cluster's problems arrive in the same way.\n"
+            ),
+            can_read_targets,
+        }
+    }
+}
+
 /// What has accepted a notification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Channel {
@@ -29,6 +43,13 @@ pub enum Channel {
     Queue,
     /// The local mail server, for this recipient.
     Mail(String),
+}
+
+impl Channel {
+    /// Whether the notification is on its way to a target.
+    pub(crate) fn has_recipient(&self) -> bool {
+        *self != Self::Proxmox(Vec::new())
+    }
 }
 
 impl fmt::Display for Channel {

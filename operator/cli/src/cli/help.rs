@@ -1,9 +1,10 @@
-//! The examples and exit codes at the end of `--help`.
+//! The examples and exit codes at the end of `--help`, and its short form for `pvecmctl`.
 
 use std::fmt::Write as _;
 
-use clap::Command;
 use clap::builder::StyledStr;
+use clap::{Arg, ArgAction, Command};
+use pvecm_core::reason::Program;
 
 /// See [`crate::exit::Verdict`].
 pub const EXIT_CODES: &str = "\
@@ -29,10 +30,10 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Give a node another address", "node address pve3 10.50.0.33"),
     ("Move the cluster to another subnet", "network move 10.60.0.0/24 --gateway 10.60.0.1"),
     ("Remove a running node", "node remove pve4"),
-    ("Remove a node that has failed for good", "node remove pve4 --dead"),
+    ("Remove a node that has failed permanently", "node remove pve4 --dead"),
     ("Add a second link", "link add 10.52.0.0/24"),
     ("Also give the nodes their addresses", "link add 10.52.0.0/24 --interface eno2"),
-    ("Print the edited spec for a repository", "link add 10.52.0.0/24 --dry-run -o yaml"),
+    ("Print the edited spec for Git", "link add 10.52.0.0/24 --dry-run -o yaml"),
     ("Move link 0 to another network", "link move 0 10.53.0.0/24"),
     ("Remove link 1", "link remove 1"),
     ("Use link 1 whenever it is connected", "link prefer 1"),
@@ -115,7 +116,7 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Follow a renumbered network without questions", "repair prod --network 10.60.0.0/24 --yes"),
     ("Make a node standalone, also without quorum", "repair prod --standalone pve3"),
     ("Look at a file, offline", "ui --conf corosync.conf"),
-    ("List the hosts of a namespace", "hosts -n pve"),
+    ("List the hosts", "hosts"),
     ("List the hosts of a cluster, with versions and token expiry", "hosts prod -o wide"),
     ("Install and enrol the agent on two new hosts", "host enrol --ssh pve4 root@192.0.2.5"),
     ("Make this machine a witness", "host enrol --witness --ssh localhost"),
@@ -141,7 +142,32 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Edit the file in place", "conf edit corosync.conf --set totem.token=5000 --write"),
     ("Convert from udpu to knet", "conf convert corosync.conf --to knet > corosync.conf.new"),
     ("Install the script", "completion | install /dev/stdin ~/.local/bin/kubectl_complete-pvecm"),
-    ("Compare the versions before an upgrade", "version -n pve"),
+    ("Compare the versions before an upgrade", "version"),
+];
+
+/// Under `pvecmctl`, only `--help-all` lists these flags. Advice names them where they are needed.
+const RARE_FLAGS: &[&str] = &[
+    "all-namespaces",
+    "arm-after",
+    "certificate-authority",
+    "datacenter",
+    "disarm-ha",
+    "force-conflicts",
+    "heartbeat",
+    "hosts",
+    "ignore-ceph",
+    "in",
+    "known",
+    "package",
+    "partition",
+    "renew",
+    "restart",
+    "resume",
+    "server",
+    "share-storage",
+    "timeout",
+    "tls-server-name",
+    "yes-they-are-off",
 ];
 
 /// The commands by task, in the order of `--help`.
@@ -235,6 +261,25 @@ pub fn grouped(command: Command) -> Command {
     command.help_template(text)
 }
 
+/// Makes `--help` fit a screen, and moves the rest to `--help-all`.
+pub fn shortened(command: Command) -> Command {
+    let flag =
+        |name: &'static str| Arg::new(name).long(name).global(true).help_heading(None::<&str>);
+    let short = flag("help").short('h').action(ArgAction::HelpShort).hide(true);
+    let long = flag("help-all").action(ArgAction::HelpLong).help("Print details and all flags");
+    without_rare_flags(command).disable_help_flag(true).args([short, long])
+}
+
+fn without_rare_flags(command: Command) -> Command {
+    let hide = |arg: Arg| {
+        let prints_spec = arg.get_value_names().is_some_and(|names| names[0] == "FORMAT");
+        let is_rare = arg.get_long().is_some_and(|name| RARE_FLAGS.contains(&name));
+        let is_hidden = is_rare || prints_spec || arg.is_global_set();
+        arg.hide_short_help(is_hidden)
+    };
+    command.mut_args(hide).mut_subcommands(without_rare_flags)
+}
+
 /// Adds the examples to a top-level command, or to its subcommands.
 pub fn with_examples(command: Command) -> Command {
     below("", command)
@@ -247,11 +292,16 @@ fn below(parents: &str, command: Command) -> Command {
     }
     let header = command.get_styles().get_header();
     let mut text = StyledStr::from(format!("{header}Examples:{header:#}"));
-    for (why, words) in EXAMPLES.iter().filter(|(_, words)| format!("{words} ").starts_with(&path))
-    {
+    let mut examples = EXAMPLES.iter().filter(|(_, words)| format!("{words} ").starts_with(&path));
+    for (why, words) in examples.clone() {
         let _ = write!(text, "\n  # {why}\n  kubectl pvecm {words}\n");
     }
-    command.after_help(text)
+    match (crate::output::program::current(), examples.next()) {
+        (Program::Front, Some((_, words))) => {
+            command.after_help(format!("Example:\n  pvecmctl {words}")).after_long_help(text)
+        }
+        _ => command.after_help(text),
+    }
 }
 
 #[cfg(test)]

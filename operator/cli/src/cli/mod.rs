@@ -63,9 +63,9 @@ enum Command {
     /// Prints one line for each, and the fix for each problem. The exit code is 1 if a check
     /// fails, and otherwise 2 if one could not run. Warnings do not affect it.
     Check(check::Args),
-    /// Show the versions of the plugin, the operator and the agents.
+    /// Show the versions of this program, the server and the agents.
     Version(version::Args),
-    /// Stop managing the clusters of the namespace, and remove the agents over SSH.
+    /// Stop managing the clusters, and remove the agents over SSH.
     ///
     /// The clusters run on as they are. Each node's history of /etc/pve is deleted with its agent.
     Uninstall(uninstall::Args),
@@ -118,7 +118,7 @@ enum Host {
 /// The argument that names a host.
 #[derive(Debug, ClapArgs)]
 struct HostArg {
-    /// The node or its PveHost.
+    /// The node.
     #[arg(add = completion::hosts(), value_parser = object_name::parse::<PveHost>)]
     name: String,
 }

@@ -15,17 +15,16 @@ use crate::dialogue::user;
 use crate::exit::{Verdict, refuse};
 use crate::input::object_name;
 use crate::output::render::affected;
-use crate::output::{self, Text, say};
-use crate::source::live;
+use crate::output::{self, Text, say, terms};
+use crate::source::{live, plan};
 
 /// The arguments of `approve`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The name or number of a PveChange, or a PveCluster for its waiting change [default: the
-    /// only PveCluster in the namespace].
+    /// A change by its name or number, or a cluster [default: the change that waits].
     #[arg(add = completion::clusters_and_changes())]
     name: Option<String>,
-    /// The number of the change, if NAME is a PveCluster.
+    /// The number of the change, if NAME is a cluster.
     number: Option<i64>,
     /// Do not show the change and ask. Without a terminal, the command never does.
     #[arg(short, long)]
@@ -52,7 +51,24 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         output::show(&impact(&client, &namespace, &change).await)?;
         user::require_consent(false, &format!("Approve {}?", change.name_any()))?;
     }
-    report(&client, &namespace, &change).await
+    let later = later_change(&client, &namespace, &change).await;
+    let verdict = report(&client, &namespace, &change).await?;
+    if let Some(summary) = later {
+        let cluster = format!("{} -n {namespace}", change.spec.cluster_ref.name);
+        output::note(format!("The next change needs approval too: {summary}"));
+        output::note(format!(
+            "Next: wait for it with `kubectl pvecm status {cluster} --watch`, and run `kubectl pvecm approve {cluster}`"
+        ));
+    }
+    Ok(verdict)
+}
+
+/// The summary of the next change that will wait for approval.
+async fn later_change(client: &Client, namespace: &str, change: &PveChange) -> Option<String> {
+    let snapshot = live::snapshot(client, namespace, &change.spec.cluster_ref.name).await.ok()?;
+    let answer = plan::of_cluster(&snapshot).ok()?;
+    let later = answer.changes().skip(1).find(|it| it.waits.is_some())?;
+    Some(later.summary.clone())
 }
 
 /// What a change interrupts. An approver who may not read the hosts does not get their guests.
@@ -83,7 +99,9 @@ async fn report(client: &Client, namespace: &str, change: &PveChange) -> anyhow:
     match approve_change(client, namespace, change, &user::name()).await? {
         Approval::Granted => say(format!("{name} approved: {summary}"))?,
         Approval::AlreadyGranted => say(format!("{name} is already approved: {summary}"))?,
-        Approval::Ended(outcome) => refuse!("{name} has already ended: {outcome:?}"),
+        Approval::Ended(outcome) => {
+            refuse!("{name} has already ended: {}", terms::outcome(outcome))
+        }
     }
     Ok(Verdict::Fine)
 }
@@ -115,8 +133,7 @@ async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<Pv
         (None, None) => {
             let number = name.parse().ok().with_context(|| {
                 format!(
-                    "the namespace {namespace} has neither a PveChange nor a PveCluster `{name}`; \
-                     see `kubectl pvecm history -A`"
+                    "`{name}` is neither a change nor a cluster; see `kubectl pvecm history -A`"
                 )
             })?;
             let cluster = live::cluster_name(client, namespace, None).await?;

@@ -10,7 +10,7 @@ use crate::input::object_name;
 #[derive(Debug, Default, clap::Args)]
 #[group(id = "cluster", multiple = false)]
 pub struct ClusterArg {
-    /// The PveCluster [default: the only one in the namespace].
+    /// The cluster [default: the only one].
     #[arg(value_name = "CLUSTER")]
     #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
     cluster_argument: Option<String>,

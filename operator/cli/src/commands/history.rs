@@ -19,7 +19,7 @@ use crate::output::render::diff::unified;
 use crate::output::{Listing, Text, Tone, age, print_listing, select_columns, terms};
 use crate::source::live;
 
-const CLUSTER_HELP: &str = "The PveCluster [default: the only one in the namespace], or the name or \
+const CLUSTER_HELP: &str = "The cluster [default: the only one], or the name or \
     number of a change to show in full";
 
 /// The arguments of `history`.
@@ -180,7 +180,7 @@ fn verdict(newest: Option<&PveChange>) -> (Tone, String) {
         None if stage == 0 => (Tone::Progress, "has not started"),
         None => (Tone::Progress, "is in progress"),
         Some(Outcome::Succeeded) => (Tone::Good, "succeeded"),
-        Some(Outcome::Superseded) => (Tone::Good, "was superseded"),
+        Some(Outcome::Superseded) => (Tone::Good, "was replaced"),
         Some(Outcome::RolledBack) => (Tone::Warning, "was rolled back"),
         Some(Outcome::Failed) => (Tone::Bad, "failed"),
     };
@@ -191,7 +191,7 @@ fn row(change: &PveChange, now: Timestamp) -> [String; 10] {
     let status = change.status.clone().unwrap_or_default();
     let plan = &change.spec.plan;
     let outcome = match (status.outcome, status.released_stage) {
-        (Some(outcome), _) => format!("{outcome:?}"),
+        (Some(outcome), _) => terms::outcome(outcome),
         (None, 0) => "Waiting".to_owned(),
         (None, _) => "InProgress".to_owned(),
     };

@@ -31,7 +31,7 @@ use crate::source::{files, live};
 /// The arguments of `import`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The name of the `PveCluster` to write.
+    /// The name of the cluster in the spec.
     name: String,
     /// The `PveHosts` of the members. Default: the hosts whose corosync.conf has this cluster name,
     /// or all hosts if none has it.
@@ -260,7 +260,9 @@ impl Import {
         };
         let mut report = vec![match &adopted {
             Some(_) => {
-                format!("PveCluster {name}: applying it unedited changes nothing on any host.")
+                format!(
+                    "{name} as it was when this file was written. Applying the file reverts all later changes."
+                )
             }
             None => {
                 format!("PveCluster {name} was not generated: the cluster cannot be adopted yet.")

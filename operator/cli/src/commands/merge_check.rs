@@ -22,10 +22,10 @@ use crate::source::liveness;
 /// The arguments of `merge-check`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The PveCluster whose nodes are to move, or a single PveHost.
+    /// The cluster whose nodes are to move, or a single host.
     #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
     old: String,
-    /// The PveCluster that they are to join.
+    /// The cluster that they are to join.
     #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
     new: String,
     /// The output format.

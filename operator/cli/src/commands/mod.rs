@@ -68,7 +68,7 @@ pub enum ClusterCommand {
     Pause(ClusterArg),
     /// Allow changes again after `pause`.
     Resume(ClusterArg),
-    /// Print a PveCluster for an existing cluster, with the findings as comments.
+    /// Print a spec for an existing cluster, with the findings as comments.
     ///
     /// Applies nothing.
     Import(import::Args),
@@ -91,7 +91,7 @@ pub enum ClusterCommand {
     /// Test the notifications.
     #[command(subcommand)]
     Notify(notify::Command),
-    /// Collect the objects, their events and the operator's log in an archive for support.
+    /// Collect the settings, reports and logs in an archive for support.
     ///
     /// Secrets are left out, even in encrypted form. Nothing is sent anywhere.
     Report(report::Args),

@@ -34,7 +34,7 @@ pub enum Command {
 pub struct Args {
     #[command(flatten)]
     cluster: ClusterArg,
-    /// The PveHost that sends it [default: the first one that is connected].
+    /// The host that sends it [default: the first one that is connected].
     #[arg(long, value_name = "HOST")]
     from: Option<String>,
     /// How long to wait for the result.

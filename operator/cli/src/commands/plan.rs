@@ -11,8 +11,7 @@ use crate::output::{Format, print};
 use crate::source::plan::of_cluster;
 use crate::source::{files, live, liveness};
 
-const CLUSTER_HELP: &str =
-    "The PveCluster [default: the only one in the namespace, or offline with --file]";
+const CLUSTER_HELP: &str = "The cluster [default: the only one, or offline with --file]";
 
 /// The arguments of `plan`.
 #[derive(Debug, clap::Args)]
@@ -32,7 +31,7 @@ pub struct Args {
     /// Offline: the output of `kubectl get pvehosts -o yaml`, including the witness.
     #[arg(long, value_name = "FILE", requires = "file", conflicts_with = "cluster")]
     hosts: Option<Input>,
-    /// Show the lines that each stage changes in corosync.conf or datacenter.cfg.
+    /// Show the lines that each stage changes.
     #[arg(long)]
     diff: bool,
     /// Show the names of the API and the fingerprints of keys, as kubectl's plugin always does.

@@ -31,7 +31,7 @@ use crate::source::plan;
 /// The arguments of `recover`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Args {
-    /// The `PveCluster`.
+    /// The cluster.
     #[arg(add = completion::clusters())]
     cluster: String,
     /// All surviving nodes.

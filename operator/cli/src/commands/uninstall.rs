@@ -15,7 +15,7 @@ use crate::connection::Connection;
 use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::{user, wait};
 use crate::exit::{Verdict, refuse};
-use crate::output::{self, interruption};
+use crate::output::{self, Text, interruption, terms};
 use crate::provision::{Failures, Inventory, progress};
 use crate::source::live;
 
@@ -42,10 +42,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let sessions = log_in_to_all(&inventory.hosts, &mut failures).await;
     failures.require_none("nothing was changed; declare a host that is off with `host away`")?;
     let names: Vec<&str> = sessions.iter().map(|it| it.facts.hostname.as_str()).collect();
-    output::say(format!(
-        "The clusters run on as they are. The agent and its history of /etc/pve are deleted on: {}",
-        names.join(", ")
-    ))?;
+    output::show(&consequences(&names.join(", ")))?;
     user::require_consent(args.yes, "Uninstall?")?;
     interruption::leaves(
         "the clusters run on; run `apt purge pvecm-agent` on each host that still has it",
@@ -57,10 +54,22 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         failures.record(name, session.purge_agent().await);
     }
     failures.require_none("run `apt purge pvecm-agent` there")?;
-    output::say(
-        "Last, run `apt purge pvecm-server` on the server, or `helm uninstall` for the chart.",
-    )?;
+    let chart = terms::choose(", or `helm uninstall` for the chart", "");
+    output::say(format!("Last, run `apt purge pvecm-server` on the server{chart}."))?;
     Ok(Verdict::Fine)
+}
+
+fn consequences(hosts: &str) -> Text {
+    let stays =
+        "corosync.conf, the QDevice, added addresses and firewall rules, and existing copies";
+    let mut text = Text::default();
+    text.line("The clusters run on as they are.");
+    text.facts(&[
+        ("Deleted", format!("the agent and its history of /etc/pve on {hosts}")),
+        ("Ends", "notifications, the boot check, and the writing of outside copies".to_owned()),
+        ("Stays", stays.to_owned()),
+    ]);
+    text
 }
 
 fn obstacle(cluster: &PveCluster) -> Option<String> {
@@ -137,6 +146,12 @@ mod tests {
                 json!({"name": "prod-7", "stage": 1, "stages": 2, "sentence": ""});
         };
         assert!(of(running).starts_with("prod-7 is running"));
+    }
+
+    #[test]
+    fn the_question_names_what_ends_and_what_stays() {
+        let shown = consequences("n1, n2").to_string();
+        assert!(shown.contains("writing of outside copies") && shown.contains("firewall rules"));
     }
 
     #[test]

@@ -24,7 +24,7 @@ pub const UNKNOWN: &str = "unknown";
 /// The arguments of `version`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Show only the plugin's version, without contacting the API server.
+    /// Show only this program's version, without contacting the server.
     #[arg(long)]
     client: bool,
     /// The output format.

@@ -8,11 +8,12 @@ use pvecm_core::ids::Digest;
 use pvecm_crds::change::Outcome;
 use pvecm_crds::spec::file::without_pause;
 use pvecm_crds::spec::way_back;
-use pvecm_crds::{PveCluster, PveClusterSpec};
+use pvecm_crds::{PveChange, PveCluster, PveClusterSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::user;
+use crate::output;
 use crate::source::live::{self, ClusterSnapshot};
 
 /// The annotation. Its value is [`Earlier`] as JSON.
@@ -48,6 +49,20 @@ fn digest(cluster: &PveCluster) -> String {
     Digest::of(without_pause(&cluster.spec).to_string().as_bytes()).to_string()
 }
 
+/// The words of a command without the flags that say only how it asks and waits.
+fn significant(command: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    let mut typed = command.split(' ');
+    while let Some(word) = typed.next() {
+        match word {
+            "--timeout" => _ = typed.next(),
+            "-y" | "--yes" | "--verbose" | "--diff" => {}
+            _ => words.push(word),
+        }
+    }
+    words
+}
+
 impl Earlier {
     /// The edits that have led to this spec.
     pub fn of(cluster: &PveCluster) -> Self {
@@ -58,6 +73,28 @@ impl Earlier {
 
     pub fn last(&self) -> Option<&Step> {
         self.steps.last()
+    }
+
+    /// The last edit, if the cluster has never matched it.
+    fn unfinished(cluster: &PveCluster) -> Option<Step> {
+        let met = cluster.reported().and_then(|status| status.met.as_ref());
+        let last = Self::of(cluster).steps.pop();
+        last.filter(|step| met.is_none_or(|met| met.generation < step.generation))
+    }
+
+    /// Whether the typed command has made the last edit, and was interrupted or has timed out.
+    pub fn is_repeated(cluster: &PveCluster) -> bool {
+        let is_same = |step: Step| significant(&step.command) == significant(&user::command());
+        !output::is_diverted() && Self::unfinished(cluster).is_some_and(is_same)
+    }
+
+    /// The last edit and its change, if the hosts have rolled that back.
+    pub fn rolled_back(snapshot: &ClusterSnapshot) -> Option<(Step, &PveChange)> {
+        let step = Self::unfinished(&snapshot.cluster)?;
+        let has_begun = |change: &&PveChange| live::released(change) > 0;
+        let change = snapshot.changes.iter().rfind(has_begun)?;
+        let is_of_step = change.spec.plan.generation >= step.generation;
+        (is_of_step && change.outcome() == Some(Outcome::RolledBack)).then_some((step, change))
     }
 
     /// The number of edits since the spec had this generation.

@@ -2,19 +2,20 @@
 
 use std::time::Duration;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use kube::{Client, Resource as _, ResourceExt as _};
 use pvecm_crds::maintenance::NODE_ANNOTATION;
 use pvecm_crds::spec::file::without_pause;
 use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
 use serde_json::{Value, json};
 
-use super::earlier::EARLIER;
+use super::earlier::{EARLIER, Earlier, Step};
 use super::flags::{ApplyFlags, EditFlags, Style};
 use super::follower::Follower;
 use super::ownership::foreign_managers;
 use super::preview::{Target, has_foreign_pause};
 use super::proposal::{EDITED, propose_edit, store};
+use super::user;
 use crate::connection::Connection;
 use crate::connection::field_owner::LAST_APPLIED;
 use crate::exit::{Verdict, refuse};
@@ -75,10 +76,60 @@ impl Editor {
         flags: &ApplyFlags,
         edit: impl Fn(&mut PveClusterSpec, &ClusterSnapshot) -> anyhow::Result<()>,
     ) -> anyhow::Result<Verdict> {
+        let verdict = Box::pin(self.roll_out(flags, edit)).await?;
+        // The page has a button for that.
+        let may_undo = flags.style != Style::Undo && !flags.dry_run && !output::is_diverted();
+        if verdict == Verdict::Findings && may_undo {
+            Box::pin(self.offer_undo(flags)).await?;
+        }
+        Ok(verdict)
+    }
+
+    /// Proposes the spec from before this edit, which must be the last one.
+    pub async fn undo(&self, last: &Step, flags: &ApplyFlags) -> anyhow::Result<Verdict> {
+        output::note(format!("undoing `{}`", last.command));
+        let restore = |spec: &mut PveClusterSpec, now: &ClusterSnapshot| {
+            ensure!(
+                Earlier::of(&now.cluster).last() == Some(last),
+                "the spec was edited meanwhile; run the command again"
+            );
+            Ok(last.restore(spec, now)?)
+        };
+        Box::pin(self.roll_out(&flags.styled(Style::Undo), restore)).await
+    }
+
+    /// An edit whose change was rolled back would hold up all later ones.
+    async fn offer_undo(&self, flags: &ApplyFlags) -> anyhow::Result<()> {
+        let Ok(snapshot) = self.snapshot().await else { return Ok(()) };
+        let Some((last, change)) = Earlier::rolled_back(&snapshot) else { return Ok(()) };
+        let question = format!("{} was rolled back. Take the edit back?", change.name_any());
+        if !flags.is_agreed() && user::confirm(&question)? == Some(true) {
+            return self.undo(&last, flags).await.map(drop);
+        }
+        let cluster = format!("{} -n {}", self.name, self.namespace);
+        let mut text = Text::default();
+        text.facts(&[
+            ("Next ", format!("`kubectl pvecm undo --in {cluster}` takes the edit back")),
+            ("Or", format!("fix the cause, and run `kubectl pvecm retry {cluster}`")),
+        ]);
+        output::show(&text)
+    }
+
+    async fn roll_out(
+        &self,
+        flags: &ApplyFlags,
+        edit: impl Fn(&mut PveClusterSpec, &ClusterSnapshot) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Verdict> {
         for _ in 0..ATTEMPTS {
             let snapshot = self.snapshot().await?;
+            let is_repeated =
+                flags.style == Style::Command && Earlier::is_repeated(&snapshot.cluster);
             let file = edited(&snapshot.cluster, |spec| {
-                edit(spec, &snapshot)?;
+                match edit(spec, &snapshot) {
+                    // The first run has already removed what the command names.
+                    Err(_) if is_repeated => spec.clone_from(&snapshot.cluster.spec),
+                    result => result?,
+                }
                 flags.write(spec);
                 Ok(())
             })?;

@@ -25,10 +25,10 @@ pub enum Style {
 /// The flags of every command that applies a spec.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Flags {
-    /// Do not ask. Approves the changes that the plan shows, and no others.
+    /// Do not ask, and approve only the changes shown.
     #[arg(short, long)]
     pub yes: bool,
-    /// Show the lines that each stage changes in corosync.conf or datacenter.cfg.
+    /// Show the lines that each stage changes.
     #[arg(long)]
     pub diff: bool,
     /// Take the spec over from another field manager, such as Flux, Argo CD or Helm.
@@ -43,7 +43,7 @@ pub struct Flags {
 /// The flags of every command that edits the spec.
 #[derive(Debug, clap::Args)]
 pub struct EditFlags {
-    /// The PveCluster [default: the only one in the namespace].
+    /// The cluster [default: the only one].
     #[arg(long = "in", value_name = "CLUSTER")]
     #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
     pub cluster_name: Option<String>,
@@ -60,7 +60,7 @@ pub struct ApplyFlags {
     /// With --dry-run: print the resulting PveCluster in place of the plan.
     #[arg(short, long, value_name = "FORMAT", value_parser = ["yaml"], requires = "dry_run")]
     pub(super) output: Option<String>,
-    /// Show the stages of each change, and the edit of the spec.
+    /// Show each stage, and the edit of the spec.
     #[arg(long)]
     pub(super) verbose: bool,
     /// Let this change and later ones disarm HA while they could make it reset a node.

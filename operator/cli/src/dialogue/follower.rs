@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{approval, user};
 use crate::exit::Refusal;
 use crate::exit::failure::{describe, is_denied, is_outage};
-use crate::output;
+use crate::output::{self, terms};
 use crate::source::live::{self, ClusterSnapshot};
 
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -92,7 +92,10 @@ impl<'a> Follower<'a> {
         while !self.has_read || self.pause().await {
             self.has_read = true;
             let result = self.timed(timeout(READ_TIMEOUT, read())).await;
-            match result.context("the API server does not answer").flatten() {
+            match result
+                .with_context(|| format!("the {} does not answer", terms::server()))
+                .flatten()
+            {
                 Ok(Some(state)) => return Ok(Some(state)),
                 Ok(None) => {
                     let refusal = Refusal(format!("the PveCluster {namespace}/{name} was deleted"));

@@ -101,9 +101,15 @@ async fn ask_and_roll_out(
         "the spec is stored, and the operator goes on with it",
         "the settings are stored, and the server goes on with them",
     );
+    let next = match flags.style {
+        Style::Command => "Repeat the command to continue".to_owned(),
+        Style::File | Style::Undo => {
+            format!("Follow it with `kubectl pvecm status {name} -n {namespace} --watch`")
+        }
+    };
     interruption::leaves(format!(
-        "{goes_on}. A change that needs approval waits. Follow it with \
-         `kubectl pvecm status {name} -n {namespace} --watch`, or take it back with `kubectl pvecm undo --in {name} -n {namespace}`"
+        "{goes_on}. A change that needs approval waits. {next}, or take it back with \
+         `kubectl pvecm undo --in {name} -n {namespace}`"
     ));
     let follower = Follower::new(&target.client, namespace, name, flags.common.timeout);
     let detail = flags.detail();
@@ -185,7 +191,10 @@ fn reverted(preview: &Preview, file: &Object<PveCluster>) -> Option<String> {
 /// needs, or a pause.
 fn refuse_if_unfit(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> {
     if short::is_refused(preview, flags.style) {
-        refuse!("not applied: {}", terms::choose("the spec is unchanged", "nothing was changed"));
+        refuse!(
+            "not applied: {}",
+            terms::choose("the spec is unchanged", "the cluster is unchanged")
+        );
     }
     if preview.answer.reason == reason::INVALID_SPEC {
         refuse!("not applied: the spec is invalid");

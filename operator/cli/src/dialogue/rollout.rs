@@ -68,10 +68,7 @@ impl State {
         // While the cluster is not Ready, the `Ready` condition has the reason, whatever the state
         // is.
         let Some(ready) = conditions().find(|condition| condition.type_ == kind::READY) else {
-            return Self::Working(format!(
-                "waiting for the {}",
-                terms::choose("operator", "server")
-            ));
+            return Self::Working(format!("waiting for the {}", terms::operator()));
         };
         let stuck = |state: &str, grace| Self::Stuck {
             verdict: terms::choose(format!("{state} ({})", ready.reason), state.to_owned()),

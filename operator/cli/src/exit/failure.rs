@@ -14,6 +14,8 @@ use kube::core::Status;
 use kube::runtime::watcher;
 use pvecm_crds::bootstrap::SERVER_RETIRED_PATH;
 
+use crate::output::terms;
+
 /// It exists on a machine with pvecm-server.
 pub const SERVER_SETTINGS: &str = "/etc/pvecm-server";
 
@@ -24,11 +26,12 @@ const MAX_FOREIGN_CHARS: usize = 80;
 #[derive(Debug, thiserror::Error)]
 pub enum RequestError {
     /// The connection could not be opened, or it broke.
-    #[error("cannot reach the API server at {route}: {cause}; {advice}")]
+    #[error("cannot reach the {} at {route}: {cause}; {advice}", terms::server())]
     Unreachable { route: String, cause: String, advice: String },
     /// The response did not arrive in time.
     #[error(
-        "the API server at {route} did not answer within {}s; check it, or raise --request-timeout",
+        "the {} at {route} did not answer within {}s; check it, or raise --request-timeout",
+        terms::server(),
         .timeout.as_secs_f64()
     )]
     Timeout { route: String, timeout: Duration },
@@ -223,7 +226,7 @@ fn of_status(status: &Status) -> String {
         (404, Some("namespaces")) => format!("{message}; create it, or pass another --namespace"),
         (404, Some(kind)) => format!("{message}; list them with `kubectl get {kind} -A`"),
         (409, _) => format!("{message}; run the command again"),
-        (429 | 500.., _) => format!("the API server failed ({message}); try again later"),
+        (429 | 500.., _) => format!("the {} failed ({message}); try again later", terms::server()),
         _ => message.clone(),
     }
 }

@@ -18,7 +18,7 @@ pub use self::stream::{
     briefly, clear_screen, divert, is_brief, is_diverted, note, note_text, print_bytes, prompt,
     quote, say, show, show_if_open, step,
 };
-pub use self::text::{GAP, Text, Tone, WIDTH, label};
+pub use self::text::{GAP, Text, Tone, WIDTH, label, width};
 
 /// The output format of a result.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use pvecm_core::change::Risk;
 use pvecm_core::reason::{Program, compat};
+use pvecm_crds::change::Outcome;
 
 use crate::output::program;
 
@@ -29,6 +30,16 @@ pub fn are_technical() -> bool {
 /// One of two wordings.
 pub fn choose<T>(technical: T, plain: T) -> T {
     if are_technical() { technical } else { plain }
+}
+
+/// The name of the machine that has the cluster's settings.
+pub fn server() -> &'static str {
+    choose("API server", "server")
+}
+
+/// The name of the program that plans the changes.
+pub fn operator() -> &'static str {
+    choose("operator", "server")
 }
 
 /// A message of ours, with the commands between its backticks as the reader types them.
@@ -60,4 +71,10 @@ pub fn risk(risk: Risk) -> String {
         Risk::Dissolution => "dissolution",
     };
     choose(format!("{risk:?}"), plain.to_owned())
+}
+
+/// The name of a change's outcome.
+pub fn outcome(outcome: Outcome) -> String {
+    let is_renamed = outcome == Outcome::Superseded && !are_technical();
+    if is_renamed { "Replaced".to_owned() } else { format!("{outcome:?}") }
 }

@@ -7,19 +7,24 @@ use std::fmt::{self, Display};
 use anstream::adapter::strip_str;
 use anstyle::{AnsiColor, Style};
 use comfy_table::{Table, presets};
-use textwrap::core::{Word, display_width};
-use textwrap::{Options, WordSeparator, WordSplitter};
+use pvecmctl::terminal;
+use textwrap::core::display_width;
 
 use super::escape;
 use crate::output::terms;
 
-/// The width at which lines wrap.
+/// The width at which lines wrap, unless the terminal is narrower.
 pub const WIDTH: usize = 100;
 /// The space between two columns.
 pub const GAP: u16 = 3;
-/// The last column of a table keeps this width even if the other columns leave less.
+/// The last column of a table is not wrapped to less than this.
 const MIN_LAST_COLUMN: usize = 24;
 const INDENT: &str = "  ";
+
+/// The width at which lines wrap.
+pub fn width() -> usize {
+    terminal::width().map_or(WIDTH, |columns| columns.min(WIDTH))
+}
 
 /// The labels of facts that the web page treats apart.
 pub mod label {
@@ -133,7 +138,10 @@ impl Text {
 
     /// Adds a table whose last column wraps.
     pub fn table<'a>(&mut self, header: impl AsRef<[&'a str]>, rows: &[impl AsRef<[String]>]) {
-        self.push_wrapped_table(cells(header.as_ref(), rows, |cell| escaped(cell)));
+        self.push_wrapped_table(
+            &cells(header.as_ref(), rows, |cell| escaped(cell)),
+            terminal::width(),
+        );
     }
 
     /// The same for the values of a file.
@@ -142,25 +150,57 @@ impl Text {
         header: impl AsRef<[&'a str]>,
         rows: &[impl AsRef<[String]>],
     ) {
-        self.push_wrapped_table(cells(header.as_ref(), rows, escape::line));
+        self.push_wrapped_table(&cells(header.as_ref(), rows, escape::line), terminal::width());
     }
 
-    fn push_wrapped_table(&mut self, mut cells: Vec<Vec<String>>) {
-        let column_width = |column: usize| {
-            let widest = cells.iter().map(|row| display_width(&row[column])).max();
-            widest.unwrap_or(0) + usize::from(GAP)
-        };
-        let used: usize = (0..cells[0].len().saturating_sub(1)).map(column_width).sum();
-        let options = wrapping(WIDTH.saturating_sub(used).max(MIN_LAST_COLUMN));
-        for last in cells.iter_mut().filter_map(|row| row.last_mut()) {
-            *last = textwrap::fill(last, &options);
+    /// A terminal would cut a row that is too long, so that gets another layout.
+    fn push_wrapped_table(&mut self, cells: &[Vec<String>], columns: Option<usize>) {
+        let width = columns.map_or(WIDTH, |columns| columns.min(WIDTH));
+        let first_columns: Vec<_> = cells.iter().map(|row| row[..row.len() - 1].to_vec()).collect();
+        let first_columns = aligned(first_columns);
+        let room = width.saturating_sub(widest_line(&first_columns) + usize::from(GAP));
+        let mut wrapped = cells.to_vec();
+        for last in wrapped.iter_mut().filter_map(|row| row.last_mut()) {
+            *last = terminal::wrap(last, room.max(MIN_LAST_COLUMN), "", "");
         }
-        self.push_table(cells);
+        let table = aligned(wrapped);
+        let fits = |lines: &str| columns.is_none_or(|columns| widest_line(lines) <= columns);
+        if fits(&table) {
+            self.0.push(Part::Verbatim(table));
+        } else if fits(&first_columns) {
+            self.push_rows_above_last_cell(&first_columns, cells);
+        } else {
+            self.push_rows_as_facts(cells);
+        }
     }
 
-    /// Adds a table with exactly one line for each row, however long that is.
+    fn push_rows_above_last_cell(&mut self, first_columns: &str, cells: &[Vec<String>]) {
+        for (at, (line, row)) in first_columns.lines().zip(cells).enumerate() {
+            self.0.push(Part::Verbatim(format!("{line}\n")));
+            let last = row.last().filter(|last| at > 0 && !last.is_empty());
+            self.0.extend(last.map(|last| Part::Paragraph { depth: 1, line: last.clone() }));
+        }
+    }
+
+    fn push_rows_as_facts(&mut self, cells: &[Vec<String>]) {
+        let header = &cells[0];
+        let width = widest_line(&header.join("\n")) + usize::from(GAP);
+        for (at, row) in cells[1..].iter().enumerate() {
+            self.0.extend((at > 0).then(|| Part::Verbatim("\n".to_owned())));
+            for (label, value) in header.iter().zip(row).filter(|(_, value)| !value.is_empty()) {
+                self.0.push(Part::Fact { label: label.clone(), width, value: value.clone() });
+            }
+        }
+    }
+
+    /// Adds a table with exactly one line for each row, unless a terminal is too narrow for that.
     pub fn wide_table<'a>(&mut self, header: impl AsRef<[&'a str]>, rows: &[impl AsRef<[String]>]) {
-        self.push_table(cells(header.as_ref(), rows, |cell| escaped(cell)));
+        let cells = cells(header.as_ref(), rows, |cell| escaped(cell));
+        let table = aligned(cells.clone());
+        match terminal::width().filter(|columns| widest_line(&table) > *columns) {
+            None => self.0.push(Part::Verbatim(table)),
+            columns => self.push_wrapped_table(&cells, columns),
+        }
     }
 
     /// Adds preformatted lines, such as a diff. Newlines and tabs stay, and nothing wraps.
@@ -199,15 +239,6 @@ impl Text {
         };
         self.0.iter().map(printed).collect()
     }
-
-    fn push_table(&mut self, cells: Vec<Vec<String>>) {
-        let mut table = Table::new();
-        table.load_style(presets::NOTHING).add_rows(cells);
-        for column in table.column_iter_mut() {
-            column.set_padding((0, GAP));
-        }
-        self.0.push(Part::Verbatim(table.trim_fmt() + "\n"));
-    }
 }
 
 impl Display for Text {
@@ -239,30 +270,21 @@ fn cells(
     std::iter::once(header).chain(rows).collect()
 }
 
+fn aligned(cells: Vec<Vec<String>>) -> String {
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING).add_rows(cells);
+    for column in table.column_iter_mut() {
+        column.set_padding((0, GAP));
+    }
+    table.trim_fmt() + "\n"
+}
+
+fn widest_line(lines: &str) -> usize {
+    lines.lines().map(display_width).max().unwrap_or(0)
+}
+
 fn wrapped(line: &str, first_indent: &str, indent: &str) -> String {
-    let options = wrapping(WIDTH).initial_indent(first_indent).subsequent_indent(indent);
-    format!("{}\n", textwrap::fill(line, options).trim_end())
-}
-
-fn wrapping(width: usize) -> Options<'static> {
-    Options::new(width)
-        .break_words(false)
-        .word_splitter(WordSplitter::NoHyphenation)
-        .word_separator(WordSeparator::Custom(words))
-}
-
-/// Splits at spaces outside backticks, so that a suggested command can be copied from one line.
-fn words(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
-    let mut unpaired = line.matches('`').count();
-    let mut is_quoted = false;
-    let ends_word = move |character: char| {
-        if character == '`' {
-            unpaired -= 1;
-            is_quoted = !is_quoted && unpaired > 0;
-        }
-        character == ' ' && !is_quoted
-    };
-    Box::new(line.split_inclusive(ends_word).map(Word::from))
+    terminal::wrap(line, width(), first_indent, indent) + "\n"
 }
 
 #[cfg(test)]
@@ -296,6 +318,22 @@ mod tests {
              NAME   WHY\nn1     {words}\n       {command} now\n"
         );
         assert_eq!(text.to_string(), expected);
+    }
+
+    #[test]
+    fn a_narrow_terminal_gets_the_last_column_below_its_row_or_else_one_value_in_a_line() {
+        let shown = |columns| {
+            let mut text = Text::default();
+            let row = ["production-17", "Succeeded", "Add link 1 on every node"].map(str::to_owned);
+            let cells = cells(&["NAME", "OUTCOME", "SUMMARY"], &[row], str::to_owned);
+            text.push_wrapped_table(&cells, Some(columns));
+            text.to_string()
+        };
+        assert_eq!(shown(52).lines().count(), 2);
+        let below =
+            "NAME            OUTCOME\nproduction-17   Succeeded\n  Add link 1 on every node\n";
+        assert_eq!(shown(51), below);
+        assert!(shown(24).starts_with("NAME      production-17\nOUTCOME   Succeeded\n"));
     }
 
     #[test]

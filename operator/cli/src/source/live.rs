@@ -18,6 +18,8 @@ use pvecm_crds::convert::{ClusterObjects, HostObject, WitnessObject};
 use pvecm_crds::decode::{self, Decode, Decoded};
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
+use crate::output::terms;
+
 /// The usual cause of a missing cluster is the wrong namespace.
 const FIND_CLUSTERS: &str = "list all with `kubectl pvecm status -A`, and pass --namespace";
 
@@ -86,6 +88,9 @@ pub fn node_name(host: &PveHost) -> String {
 
 /// The advice for a namespace without clusters. Most users have yet to adopt theirs.
 pub fn no_cluster(namespace: &str) -> String {
+    if !terms::are_technical() {
+        return "no cluster is managed yet; run `kubectl pvecm adopt` on a node".to_owned();
+    }
     format!(
         "there is no PveCluster in the namespace {namespace}; adopt yours with `kubectl pvecm adopt \
          root@HOST`, or {FIND_CLUSTERS}"
@@ -107,8 +112,11 @@ pub async fn cluster_name(
         [only] => Ok(only.clone()),
         [] => bail!("{}", no_cluster(namespace)),
         [first, second, others @ ..] => bail!(
-            "the namespace {namespace} has {} PveClusters; name one: {first}, {second}{}",
-            names.len(),
+            "{}; name one: {first}, {second}{}",
+            terms::choose(
+                format!("the namespace {namespace} has {} PveClusters", names.len()),
+                format!("there are {} clusters", names.len())
+            ),
             if others.is_empty() { "" } else { ", ..." }
         ),
     }
@@ -120,11 +128,14 @@ pub async fn cluster(client: &Client, namespace: &str, name: &str) -> anyhow::Re
     if let Some(found) = get(&api, name).await? {
         return Ok(found);
     }
+    let place = terms::choose(format!(" in {namespace}"), String::new());
     let advice = match Box::pin(clusters(client, namespace)).await.as_deref() {
-        Ok([only]) => format!("the only one in {namespace} is {}", only.name_any()),
-        _ => FIND_CLUSTERS.to_owned(),
+        Ok([only]) => format!("the only one{place} is {}", only.name_any()),
+        _ => terms::choose(FIND_CLUSTERS, "list all with `kubectl pvecm status -A`").to_owned(),
     };
-    bail!("there is no PveCluster {namespace}/{name}; {advice}")
+    let missing =
+        terms::choose(format!("PveCluster {namespace}/{name}"), format!("cluster {name}"));
+    bail!("there is no {missing}; {advice}")
 }
 
 /// The changes that are labelled with a cluster's name, oldest first. Fails if one is unreadable,

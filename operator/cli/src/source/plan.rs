@@ -209,7 +209,7 @@ fn of_change(
     };
     let plan = PlanView::of(&source, &observed);
     let is_outdated = is_new && change.generation != desired.generation;
-    let outdated = "this change is for an older spec; it will be superseded without starting";
+    let outdated = "this change is for an older spec; it will be replaced without starting";
     let is_paused = desired.rollout.paused;
     let remarks = is_outdated.then_some(outdated).into_iter().chain(is_paused.then_some(PAUSE));
     let reason = match (waits, is_paused) {

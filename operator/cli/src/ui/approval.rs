@@ -15,7 +15,7 @@ use crate::source::live;
 pub enum NotApproved {
     #[error("The change that you reviewed no longer exists. Review the current one under Changes.")]
     Gone,
-    #[error("{name} has already ended ({outcome:?}). Review the current change under Changes.")]
+    #[error("{name} has already ended ({}). Review the current change under Changes.", crate::output::terms::outcome(*.outcome))]
     Ended { name: String, outcome: Outcome },
     #[error(
         "You may not approve changes of this cluster. Ask an administrator to approve it, or to \

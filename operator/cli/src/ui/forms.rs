@@ -54,7 +54,7 @@ pub async fn submit(source: &Source, page: &Page, form: &str) -> Result<Page, Re
         }
         (View::Run { id }, Some(visitor)) => visitor.tell(*id, input(form)?),
         (View::Action(_) | View::Run { .. }, None)
-        | (View::Status { .. } | View::Changes | View::WhatIf(_) | View::Guests, _) => {
+        | (View::Status { .. } | View::Changes | View::WhatIf(_) | View::Guests { .. }, _) => {
             return Err(BadAddress::NoPage.into());
         }
     }

@@ -42,7 +42,7 @@ use crate::exit::Verdict;
 use crate::input::Input;
 use crate::output::{note, say};
 
-const CLUSTER_HELP: &str = "The PveCluster to open first [default: the overview of all clusters]";
+const CLUSTER_HELP: &str = "The cluster to open first [default: the overview of all clusters]";
 
 /// The arguments of `ui`.
 #[derive(Debug, clap::Args)]

@@ -83,8 +83,8 @@ pub enum View {
     Change { uid: String },
     /// The prediction for these failures.
     WhatIf(Asked),
-    /// The last changes of the guests.
-    Guests,
+    /// The last changes of the guests whose name or ID has this text.
+    Guests { search: String },
     /// The form of one action.
     Action(Action),
     /// The command that an action has started.
@@ -94,6 +94,8 @@ pub enum View {
 impl View {
     /// The current state, without a chosen link.
     pub const STATUS: Self = Self::Status { link: None };
+    /// The last changes of all guests.
+    pub const GUESTS: Self = Self::Guests { search: String::new() };
 
     /// The last segment of the path.
     pub const fn name(&self) -> &'static str {
@@ -102,7 +104,7 @@ impl View {
             Self::Changes => "changes",
             Self::Change { .. } => "change",
             Self::WhatIf(_) => "whatif",
-            Self::Guests => "guests",
+            Self::Guests { .. } => "guests",
             Self::Action(_) => "action",
             Self::Run { .. } => "run",
         }
@@ -130,7 +132,7 @@ impl Page {
                 View::Change { uid: parameter(query, "uid").ok_or(BadAddress::Parameter("uid"))? }
             }
             "whatif" => View::WhatIf(Asked { lose: all("lose"), cut: all("cut"), partition: None }),
-            "guests" => View::Guests,
+            "guests" => View::Guests { search: parameter(query, "search").unwrap_or_default() },
             "action" => View::Action(
                 Action::parse(|key| parameter(query, key)).ok_or(BadAddress::Parameter("do"))?,
             ),
@@ -151,7 +153,10 @@ impl Page {
             View::Status { link } => {
                 query.extend_pairs(link.map(|link| ("link", link.to_string())))
             }
-            View::Changes | View::Guests => &mut query,
+            View::Changes => &mut query,
+            View::Guests { search } => {
+                query.extend_pairs((!search.is_empty()).then_some(("search", search)))
+            }
             View::Action(action) => query.extend_pairs(action.parameters()),
             View::Run { id } => query.append_pair("id", &id.to_string()),
             View::Change { uid } => query.append_pair("uid", uid),

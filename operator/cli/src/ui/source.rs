@@ -129,7 +129,11 @@ impl Source {
             None => Page::HOME,
         };
         let url = connection.config()?.cluster_url;
-        let label = format!("API server {}", url.host().unwrap_or_default());
+        let label = format!(
+            "{} {}",
+            crate::output::terms::choose("API server", "Server"),
+            url.host().unwrap_or_default()
+        );
         Ok((Self::ApiServer { client, label, visitor: None, namespace }, start))
     }
 

@@ -60,6 +60,13 @@ pub struct Witness {
     pub state: State,
 }
 
+impl Witness {
+    /// What it is to the cluster.
+    pub fn role(&self) -> &'static str {
+        if self.state == IDLE { "Witness, not in use" } else { "QDevice witness" }
+    }
+}
+
 impl Link {
     /// The name of this link in a what-if query.
     pub fn key(&self) -> String {
@@ -111,7 +118,7 @@ impl Topology {
                     .is_ok_and(|network: IpNet| addresses.all(|it| network.contains(&it)))
             };
             let network = spec.and_then(|link| link.network.clone()).filter(is_running);
-            Link { number, network, state: link_state(ports) }
+            Link { number, network, state: link_state(mesh, ports) }
         };
         let mut nodes: Vec<_> = statuses.clone().map(node).collect();
         nodes.sort_by_key(|node| node.id.unwrap_or(i64::MAX));
@@ -177,7 +184,7 @@ fn node_state(node: &NodeStatus, is_running: bool, is_offline: bool) -> State {
     let (tone, label) = match absence {
         _ if node.node_id.is_none() => (Tone::Plain, "Not joined"),
         _ if node.online && !is_running => (Tone::Warning, "Online, no report"),
-        _ if node.online && node.message.is_some() => (Tone::Warning, "Online, see details"),
+        _ if node.online && node.message.is_some() => (Tone::Warning, "Online, degraded"),
         _ if node.online => (Tone::Good, "Online"),
         Some(AbsenceKind::Away) => (Tone::Warning, "Away"),
         Some(AbsenceKind::Dead) => (Tone::Bad, "Dead"),
@@ -197,8 +204,12 @@ const fn port_state(port: Port) -> State {
     }
 }
 
-fn link_state(ports: &BTreeMap<i64, Port>) -> State {
-    let known = || ports.values().copied().filter(|port| *port != Port::Unknown);
+/// A node that is off is down on every link, which says nothing about the links.
+fn link_state(mesh: &Mesh<'_>, ports: &BTreeMap<i64, Port>) -> State {
+    let known = || {
+        let running = mesh.members.iter().filter(|one| one.report.is_some() || one.node.online);
+        running.filter_map(|one| ports.get(&one.id).copied()).filter(|port| *port != Port::Unknown)
+    };
     match known().max().unwrap_or(Port::Unknown) {
         Port::Down if known().any(|port| port != Port::Down) => {
             State::new(Tone::Warning, "Partly down")

@@ -5,6 +5,7 @@
 mod check;
 mod every_command;
 mod flags;
+mod help;
 mod isolation;
 mod json_keys;
 mod login;
@@ -17,4 +18,5 @@ mod proxy;
 mod repair;
 mod server;
 mod ui;
+mod unfinished;
 mod wording;

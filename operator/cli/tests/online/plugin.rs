@@ -81,6 +81,11 @@ impl Plugin {
         Output::of(self.command(arguments).arg0("pvecmctl"))
     }
 
+    /// The same, with the width of a console.
+    pub fn run_on_console(&self, arguments: &str) -> Output {
+        Output::of(self.command(arguments).arg0("pvecmctl").env("COLUMNS", "80"))
+    }
+
     /// Runs a command as `pvecmctl` in a terminal, and types one reply. All output is on stdout.
     pub fn run_in_terminal(&self, arguments: &str, reply: &str) -> Output {
         self.write("reply", &format!("{reply}\n"));

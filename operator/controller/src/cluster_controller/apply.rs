@@ -381,8 +381,8 @@ const fn verb(effect: &Effect) -> &'static str {
         Effect::RelayOutcome => "relay the outcome of a stage",
         Effect::Release(_) => "release a stage",
         Effect::Finish(..) => "write a change's outcome",
-        Effect::SetClusterFinalizer(_) => "update the finalizer of the PveCluster",
-        Effect::RemoveFinalizer(_) => "remove the finalizer from a change",
+        Effect::SetClusterFinalizer(_) => "update the cluster's protection from deletion",
+        Effect::RemoveFinalizer(_) => "release a change for its deletion",
         Effect::DeleteChange(_) => "delete an old change",
     }
 }

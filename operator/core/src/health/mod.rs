@@ -12,6 +12,7 @@ pub mod host;
 pub mod last_boot;
 pub mod notify;
 mod onsets;
+pub(crate) mod other_traffic;
 #[cfg(test)]
 mod tests;
 #[doc(hidden)]

@@ -65,7 +65,7 @@ fn a_dead_node_is_one_problem_before_and_after_its_heartbeat_expires() {
         world.host(3).connected = is_connected;
         let found = problems(&world, &silent).iter().map(Problem::to_string).collect::<Vec<_>>();
         let expected = "n3 is offline. It answers on no link, and its agent is silent. Next: switch it on. \
-                        If it is gone for good: `kubectl pvecm host dead n3 --because \"...\" -n pve`";
+                        If it is gone permanently: `kubectl pvecm host dead n3 --because \"...\" -n pve`";
         assert_eq!(found, [expected]);
     }
 }

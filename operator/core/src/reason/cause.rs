@@ -62,6 +62,8 @@ pub enum Cause {
     KeyWouldBeLost,
     /// A node has a `PveHost` to which no agent has ever reported.
     HostNotEnrolled,
+    /// A host is to get an address on an interface that it lacks, or that is a port.
+    InterfaceUnusable,
 }
 
 impl Cause {
@@ -72,7 +74,7 @@ impl Cause {
         match self {
             Self::Released(Reason::Blocker(blocker)) => blocker,
             Self::EditsNotAllowed => Blocker::AgentTooOld,
-            Self::AddressUnusable => Blocker::AddressMissing,
+            Self::AddressUnusable | Self::InterfaceUnusable => Blocker::AddressMissing,
             Self::AddressInUse
             | Self::InterfaceInUse
             | Self::NameInUse

@@ -382,9 +382,9 @@ codes! {
     HaStateNotReached: Warning, Other, [], [],
         "An HA resource is in the state `error`, or has not reached its requested state for five minutes.";
     SettingLeftover: Risk, Other, [], [],
-        "A setting has left the spec, but the hosts keep the value that the spec gave it.";
+        "A setting was removed from the spec, but the hosts keep the value that it gave them.";
     InsecureLeftover: Warning, Other, [], [],
-        "A setting that switched encryption off has left the spec, but the traffic is still unencrypted.";
+        "A setting that switched encryption off was removed from the spec, but the traffic is still unencrypted.";
     RemovalUnfinished: Warning, Other, [], [],
         "A node has left the nodelist, but its machine may still have the cluster's authkey.";
     PackageBroken: Warning, Other, [], [],
@@ -403,6 +403,8 @@ codes! {
         [LinkBlocked, LinkDown, NodeNotConnected, AgentSilent, NotEnrolled, AuthkeyDiffers],
         [LeftoverDirectory],
         "A machine runs the system disk that its node had before the cluster was rebuilt. It can start guests a second time.";
+    SharedInterface: Risk, Other, [], [],
+        "A link uses the network interface of a storage, of migration or of replication.";
     CopyNotOutside: Warning, Other, [], [],
         "The outside copy is on a system disk, in the cluster's own Ceph, or on a share that a node serves.";
     GuestCannotStart: Risk, Other, [], [],

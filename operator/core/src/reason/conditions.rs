@@ -140,21 +140,19 @@ reasons! {
     }
     RolledBack {
         means: "The hosts rolled back the last change. The previous configuration is active \
-                again.",
-        act: "Fix the failure that the condition's message reports for the host. The operator \
-              retries the change twice, unless a network path was measured as unfit. After that, \
-              it retries when the spec changes or you delete the PveChange. A PveHost keeps this \
-              reason until its next stage."
+                again. The change is planned twice more, unless a network path was measured and \
+                exceeded its limits.",
+        act: "If your edit was wrong, take it back with `kubectl pvecm undo --in CLUSTER`, or \
+              revert its commit in Git. Otherwise fix the failure that the message names, and run \
+              `kubectl pvecm retry CLUSTER`."
     }
     Failed {
         means: "The last change is neither applied nor rolled back. Either the hosts found a \
                 different configuration than they wrote, or hosts or links that the rollback \
                 needs were lost.",
-        act: "Fix the failure that the condition's message reports, and bring back lost hosts and \
-              links. `kubectl pvecm status CLUSTER` shows where the hosts differ, and `kubectl \
-              pvecm plan CLUSTER --diff` shows the next change. The operator starts it only when \
-              the spec changes or you delete the failed PveChange. A PveHost keeps this reason \
-              until its next stage."
+        act: "Fix the failure that the message names, and bring back lost hosts and links. \
+              `kubectl pvecm status CLUSTER` shows where the hosts differ. Then run \
+              `kubectl pvecm retry CLUSTER`."
     }
     Paused {
         means: "No new change starts, because the cluster's `rollout.paused` is true.",

@@ -70,7 +70,7 @@ impl ManagedCluster {
             (format!("see what it waits for with {STEP}"), format!("plan {cluster}"))
         } else {
             let next = format!(
-                "switch {node} on, and run `pvecm-agent doctor` there. If it is gone for good: {STEP}"
+                "switch {node} on, and run `pvecm-agent doctor` there. If it is gone permanently: {STEP}"
             );
             (next, format!("host dead {host} --because \"...\""))
         };

@@ -59,6 +59,9 @@ pub struct HostHealth {
     /// The guests that run on the host, if that is known.
     #[doc(hidden)]
     pub running_guests: Option<BTreeSet<u32>>,
+    /// The network interfaces, each with the bridge or bond whose port it is. Empty if they are unknown.
+    #[doc(hidden)]
+    pub interfaces: BTreeMap<String, Option<String>>,
     /// What its daemons have logged around the last change of its state.
     #[doc(hidden)]
     pub warnings: Vec<Warning>,

@@ -1,4 +1,4 @@
-//! The page of a cluster with guests: their history, the nodes' cards, a form, crashes and the logout.
+//! The page of a cluster with guests: their history, the nodes, a form, crashes and the logout.
 
 use anyhow::{Context as _, Result, ensure};
 
@@ -77,6 +77,9 @@ fn restore_deletion(site: &mut Site) -> Result<()> {
     site.browser.window(1000, 540, "light")?;
     save(&mut site.browser, "guests")?;
     site.inspect("guests", NEWEST)?;
+    site.browser.fill("[name=search]", "mail")?;
+    site.browser.click("#search button")?;
+    site.browser.sees("#guests:has([value=mail]) tbody", "101 (mail)", SOON)?;
     restore_newest(site, "its disks do not come back")
 }
 
@@ -90,8 +93,8 @@ fn look_around(site: &mut Site) -> Result<()> {
     site.browser.sees("#copy", "Written to nas", SOON)?;
     site.browser.click("[formaction*=Measure]")?;
     site.finish(" ms")?;
-    for fact in ["9.1.1", "1 running", "Uptime", "Open Proxmox VE"] {
-        site.browser.sees("[id='card/n2']", fact, SOON)?;
+    for fact in ["9.1.1", "1 running"] {
+        site.browser.sees("[id='node/n2']:has([href*=':8006'])", fact, SOON)?;
     }
     site.browser.sees("#verdict", "Ready", SOON)?;
     site.browser.window(1280, 1100, "light")?;

@@ -59,6 +59,8 @@ fn repair_by_keyboard(site: &mut Site) -> Result<()> {
 
 fn add_and_undo_a_link(site: &mut Site) -> Result<()> {
     site.browser.click("#risks [href*=AddLink]")?;
+    site.browser.click("#other")?;
+    site.browser.sees("label:has(option[value=net1])", "Interface", SOON)?;
     site.browser.click("[value='10.51.0.0/24']")?;
     site.inspect("form", "#action button")?;
     site.browser.click("#action button")?;

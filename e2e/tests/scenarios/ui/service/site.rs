@@ -12,6 +12,7 @@ use serde_json::json;
 use crate::adoption::{form, plain};
 use crate::support::{CLUSTER, HOSTS};
 use crate::ui::browser::Browser;
+use crate::wording;
 
 pub const SOON: Duration = Duration::from_secs(180);
 
@@ -88,11 +89,12 @@ impl Site {
     }
 
     /// Checks the page in three windows: this element is on the first screen, nothing is too wide, no
-    /// buttons touch, and axe-core finds no serious fault. The screenshots go into `target/tmp`.
+    /// buttons touch, axe-core finds no serious fault, and it has no word of [`wording`]. The screenshots go into `target/tmp`.
     /// [`Browser::assert_no_errors`] has the result.
     pub fn inspect(&mut self, name: &str, selector: &str) -> Result<()> {
         let browser = &mut self.browser;
         browser.sees(&format!("html:has({selector})"), "pvecm", SOON)?;
+        wording::check(browser.evaluate("document.body.innerText")?.as_str().unwrap_or_default())?;
         let axe = repository().join("operator/cli/web/node_modules/axe-core/axe.min.js");
         browser.evaluate(&fs::read_to_string(axe).context("axe-core is not installed")?)?;
         let fits = format!(

@@ -1,7 +1,7 @@
 //! Reads an interface and what lies below it from /sys/class/net. Only /etc/network/interfaces
 //! shows what lies below Open vSwitch.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -40,6 +40,14 @@ pub(super) fn names(root: &Path) -> Option<BTreeSet<String>> {
         }
     }
     Some(names)
+}
+
+/// The host's own interfaces, each with its master.
+pub(super) fn list(root: &Path) -> BTreeMap<String, Option<String>> {
+    let names = names(root).unwrap_or_default().into_iter();
+    // The directory also has the file `bonding_masters`.
+    let own = names.filter(|name| name != "lo" && root.join(name).is_dir());
+    own.map(|name| (name.clone(), master(root, &name))).collect()
 }
 
 fn has_carrier(root: &Path, card: &str) -> bool {
@@ -184,5 +192,15 @@ mod tests {
         let root = sysfs(&[("vmbr0/lower_tap100i0", ""), ("tap100i0/carrier", "1")]);
         let found = read(root.path(), &NetworkFiles::default(), "vmbr0").unwrap();
         assert!(found.lacks_port && !found.has_carrier);
+    }
+
+    #[test]
+    fn lists_the_hosts_own_interfaces_with_their_masters() {
+        let others =
+            ["lo/mtu", "tap100i0/mtu", "fwbr100i0/mtu", "bonding_masters", "eno1/brport/state"];
+        let root = sysfs(&others.map(|path| (path, "")));
+        std::os::unix::fs::symlink("../vmbr0", root.path().join("eno1/master")).unwrap();
+        let expected = [("eno1".to_owned(), Some("vmbr0".to_owned())), ("vmbr0".to_owned(), None)];
+        assert_eq!(list(root.path()), expected.into());
     }
 }

@@ -66,6 +66,10 @@ impl Inspector for RealInspector {
         interfaces::names(Path::new("/sys/class/net"))
     }
 
+    fn interfaces(&self) -> BTreeMap<String, Option<String>> {
+        interfaces::list(Path::new("/sys/class/net"))
+    }
+
     fn rejected_addresses(&self) -> BTreeSet<IpAddr> {
         let addresses = netlink::addresses().unwrap_or_default();
         addresses.into_iter().filter(|it| it.is_rejected).map(|it| it.ip).collect()

@@ -78,10 +78,9 @@ fn is_witness(facts: &Facts) -> bool {
 fn bootstrap(facts: &Facts) -> Line {
     let what = "bootstrap";
     match &facts.bootstrap {
-        BootstrapFile::NotEnrolled => Line::note(
-            "server",
-            "none; changes and repairs need one, and `pvecmctl adopt` says how to get it",
-        ),
+        BootstrapFile::NotEnrolled => {
+            Line::note("server", "none; `pvecmctl help` says what one would add")
+        }
         BootstrapFile::Missing => Line::wrong(
             what,
             format!(
@@ -112,12 +111,12 @@ fn api_server(facts: &Facts) -> Vec<Line> {
     };
     let reached = match reach {
         Err(unreached @ ConnectivityError::Silent { .. }) if bootstrap.has_server_on_node() => {
-            return vec![Line::wrong("api server", format!("{unreached}. {REPLACEMENT_STEPS}"))];
+            return vec![Line::wrong("server", format!("{unreached}. {REPLACEMENT_STEPS}"))];
         }
-        Err(unreached) => return vec![Line::wrong("api server", unreached.to_string())],
+        Err(unreached) => return vec![Line::wrong("server", unreached.to_string())],
         Ok(reached) => reached,
     };
-    let mut lines = vec![Line::fine("api server", bootstrap.server.clone())];
+    let mut lines = vec![Line::fine("server", bootstrap.server.clone())];
     if !reached.lacks.is_empty() {
         lines.push(Line::wrong(
             "RBAC",
@@ -134,7 +133,7 @@ fn api_server(facts: &Facts) -> Vec<Line> {
     let claim = status.and_then(|status| status.cluster.as_ref());
     lines.push(match claim {
         Some(cluster) => Line::fine("cluster", format!("managed by PveCluster {}", cluster.name)),
-        None => Line::note("cluster", "no PveCluster names this host, so no change starts here"),
+        None => Line::note("cluster", "no cluster lists this host, so no change starts here"),
     });
     if reached.host.spec.paused {
         lines.push(Line::note(
@@ -297,7 +296,7 @@ fn state(facts: &Facts) -> Vec<Line> {
         Ok(ledger) => ledger,
         Err(why) => {
             lines.push(Line::wrong(
-                "ledger",
+                "changes",
                 format!(
                     "{why:#}; restore {STATE_FOLDER}/ledger.json from a backup of this host, \
                      because it prevents old changes from running again"
@@ -310,18 +309,18 @@ fn state(facts: &Facts) -> Vec<Line> {
         (Some(pending), _) => {
             let at = pending.attempt;
             Line::note(
-                "ledger",
+                "changes",
                 format!("stage {} of change {} is in progress", at.stage, at.change.0),
             )
         }
         (None, Some(last)) if last.result == StageResult::Failed => Line::wrong(
-            "ledger",
+            "changes",
             format!("stage {} of change {} failed: {}", last.stage, last.change.0, last.message),
         ),
         (None, Some(last)) => {
-            Line::fine("ledger", format!("last change: {}, none in progress", last.change.0))
+            Line::fine("changes", format!("last change: {}, none in progress", last.change.0))
         }
-        (None, None) => Line::fine("ledger", "no change has run on this host"),
+        (None, None) => Line::fine("changes", "no change has run on this host"),
     });
     let is_own = |id: &Option<String>| id.is_some() && *id == facts.machine_id;
     // A machine that has joined again has a new node ID.

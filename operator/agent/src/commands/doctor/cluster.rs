@@ -12,7 +12,7 @@ use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostHealth, PveHostStatus};
 use pvecm_crds::trials::TrialRow;
 
-use super::line::Line;
+use super::line::{Line, SENTENCE_COLUMN};
 use super::probes;
 use crate::components::status::{build, own_view};
 use crate::history::recorder::Recorder;
@@ -96,7 +96,7 @@ pub(super) fn problem_line(problem: &Problem) -> Line {
         if problem.code.is_event() { String::new() } else { format!(" ({})", problem.code.name()) };
     let text =
         format!("{}{code}\n  Next: {}", problem.description(), problem.next_for(Program::Front));
-    let text = text.replace("\n  ", &format!("\n{:17}", ""));
+    let text = text.replace("\n  ", &format!("\n{:SENTENCE_COLUMN$}", ""));
     if problem.code.is_event() {
         Line::note("last boot", text)
     } else if problem.severity == Severity::Risk {

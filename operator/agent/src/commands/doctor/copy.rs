@@ -9,7 +9,7 @@ use crate::host::outside_copy::record::Standing;
 use crate::host::outside_copy::settings::last_attempt;
 use crate::ports::{Host, Source};
 
-const WHAT: &str = "copy";
+pub(super) const WHAT: &str = "copy";
 const ENABLE: &str = "`pvecmctl copy enable STORAGE`";
 
 /// `None` without /etc/pve.

@@ -2,6 +2,11 @@
 
 use std::fmt;
 
+use pvecmctl::terminal;
+
+/// The width of the grade and the subject.
+pub(super) const SENTENCE_COLUMN: usize = 17;
+
 /// How a check ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Grade {
@@ -32,6 +37,15 @@ impl Line {
 
     pub(super) fn wrong(what: &'static str, sentence: impl Into<String>) -> Self {
         Self { grade: Grade::Wrong, what, sentence: sentence.into() }
+    }
+
+    /// The line for a terminal of this width. It stays whole for a script.
+    pub(super) fn fitted(&self, width: Option<usize>) -> String {
+        let text = self.to_string();
+        let Some(width) = width else { return text };
+        let indent = " ".repeat(SENTENCE_COLUMN);
+        let lines = text.lines().map(|line| terminal::wrap(line, width, "", &indent));
+        lines.collect::<Vec<_>>().join("\n")
     }
 }
 

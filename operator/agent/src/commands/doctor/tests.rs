@@ -113,6 +113,17 @@ fn a_healthy_member_has_only_ok_lines() {
 }
 
 #[test]
+fn the_brief_form_has_what_is_wrong_and_one_line_for_the_rest() {
+    let facts = Facts { clock_held: Some(false), ..healthy() };
+    let lines = super::brief(checks::all(&facts), &facts);
+    let subjects: Vec<_> = lines.iter().map(|line| line.what).collect();
+    assert_eq!(subjects, ["health", "clock", "others"]);
+    let fitted = lines[1].fitted(Some(80));
+    assert!(fitted.lines().all(|line| line.len() <= 80), "{fitted}");
+    assert!(fitted.split_whitespace().eq(lines[1].to_string().split_whitespace()), "{fitted}");
+}
+
+#[test]
 fn saved_files_that_were_not_offered_are_mentioned() {
     one(Note, "host files: the saved ones", |facts| facts.awaits_host_files = true);
 }
@@ -178,7 +189,7 @@ fn reports_a_missing_invalid_or_exposed_bootstrap_file() {
 
 #[test]
 fn reports_api_server_problems() {
-    one(Wrong, "api server: PveHost pve/n1 does not exist", |facts| {
+    one(Wrong, "server: PveHost pve/n1 does not exist", |facts| {
         facts.reach = Some(Err(ConnectivityError::NoHost("pve/n1".to_owned())));
     });
     one(Wrong, "RBAC: the host's ServiceAccount may not patch leases", |facts| {
@@ -190,7 +201,7 @@ fn reports_api_server_problems() {
         let old = host(&json!({"status": status}));
         facts.reach = Some(Ok(ConnectivityInfo { host: old, lacks: Vec::new() }));
     });
-    one(Note, "cluster: no PveCluster names this host", |facts| {
+    one(Note, "cluster: no cluster lists this host", |facts| {
         let free = host(&json!({"status": {}}));
         facts.reach = Some(Ok(ConnectivityInfo { host: free, lacks: Vec::new() }));
     });
@@ -294,10 +305,10 @@ fn reports_the_state_of_the_ledger() {
     one(Wrong, "state: /var/lib/pvecm-agent is not writable (full)", |facts| {
         facts.held.writable = Err(std::io::Error::other("full"));
     });
-    one(Wrong, "ledger: it is damaged; ", |facts| {
+    one(Wrong, "changes: it is damaged; ", |facts| {
         facts.held.ledger = Err(anyhow::anyhow!("it is damaged"));
     });
-    one(Wrong, "ledger: stage 2 of change 7 failed: edited manually", |facts| {
+    one(Wrong, "changes: stage 2 of change 7 failed: edited manually", |facts| {
         let last = Last {
             change: ChangeNumber(7),
             digest: Digest::of(b""),

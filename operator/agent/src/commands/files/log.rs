@@ -88,11 +88,15 @@ pub(super) fn print(
 
 fn print_table(out: &mut dyn Write, rows: &[Row<'_>]) -> std::io::Result<()> {
     let width = rows.iter().filter_map(|row| row.node).map(str::len).fold("NODE".len(), usize::max);
-    writeln!(out, "VERSION  {:19}  {:width$}  {:7}  PATH", "TIME", "NODE", "CHANGE")?;
+    // A guest's whole path does not fit on a console. The commands also take the rest of it.
+    let is_narrow = pvecmctl::terminal::width().is_some_and(|columns| columns < 100);
+    let (heading, omitted) =
+        if is_narrow { ("PATH IN /etc/pve", "/etc/pve/") } else { ("PATH", "") };
+    writeln!(out, "VERSION  {:19}  {:width$}  {:7}  {heading}", "TIME", "NODE", "CHANGE")?;
     for Row { version, time, node, change, path, remark, .. } in rows {
         let time = local_time(time.as_second());
         let node = node.unwrap_or("-");
-        let path = printable(path);
+        let path = printable(path.strip_prefix(omitted).unwrap_or(path));
         writeln!(out, "{version:7}  {time}  {node:width$}  {change}  {path}{remark}")?;
     }
     Ok(())

@@ -34,17 +34,19 @@ use crate::ports::{Content, Host};
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
     /// List when files changed, and on which node.
+    #[command(after_help = "Example: pvecmctl files log 100")]
     Log {
         /// A guest's ID, or a file or directory in /etc/pve [default: everything].
         target: Option<Target>,
         /// The number of changes to list.
         #[arg(short = 'n', long, default_value_t = 40)]
         limit: usize,
-        /// The output format. `--json` selects JSON too.
+        /// The output format.
         #[arg(short, long, value_enum, default_value_t)]
         output: Format,
     },
     /// Print an earlier version of a file. Works while /etc/pve is down.
+    #[command(after_help = "Example: pvecmctl files show /etc/pve/storage.cfg --at 14:05")]
     Show {
         /// A guest's ID, or a file in /etc/pve.
         target: Target,
@@ -52,6 +54,7 @@ pub enum Command {
         moment: Moment,
     },
     /// Show what has changed since an earlier version [default: before the last change].
+    #[command(after_help = "Example: pvecmctl files diff 100")]
     Diff {
         /// A guest's ID, or a file or directory in /etc/pve.
         #[arg(required_unless_present = "lost")]
@@ -60,6 +63,7 @@ pub enum Command {
         moment: Moment,
     },
     /// Bring back an earlier version of a file, or a guest's earlier settings [default: undo the last edit].
+    #[command(after_help = "Example: pvecmctl files restore 100")]
     Restore {
         /// A guest's ID, or a file or directory in /etc/pve.
         #[arg(required_unless_present = "lost")]

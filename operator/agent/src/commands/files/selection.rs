@@ -43,11 +43,16 @@ impl<'a> Selection<'a> {
             versions.extend(store.versions(path)?);
         }
         versions.sort_by_key(|version| version.id);
+        let index = GuestIndex::new(store)?;
+        if let (Target::Path(name), true) = (&target, versions.is_empty()) {
+            let ids: Vec<_> = index.named(name)?.iter().map(u32::to_string).collect();
+            ensure!(ids.is_empty(), "{name} is a guest's name; give its ID, {}", ids.join(" or "));
+        }
         ensure!(
             !versions.is_empty(),
             "this node has no version of {target}; `pvecmctl files status` shows how far back its history goes"
         );
-        Ok(Self { index: GuestIndex::new(store)?, target, versions })
+        Ok(Self { index, target, versions })
     }
 
     pub fn losses(&self) -> anyhow::Result<Vec<Loss>> {

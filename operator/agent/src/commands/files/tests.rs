@@ -199,3 +199,12 @@ fn a_path_outside_etc_pve_is_refused() {
         assert!(Files::try_parse_from(["files", "log", path]).is_err(), "{path}");
     }
 }
+
+#[test]
+fn a_guests_name_leads_to_its_id() {
+    let mut node = Node::new();
+    node.write("nodes/n1/qemu-server/200.conf", "name: shop\n\n[old]\nname: before\n");
+    node.poll();
+    assert_eq!(run(&node, "restore shop"), "error: shop is a guest's name; give its ID, 200");
+    assert!(run(&node, "restore before").contains("no version of /etc/pve/before"));
+}

@@ -41,12 +41,12 @@ impl<'a> Mapping<'a> {
             let free = mapping.options();
             ensure!(
                 open.contains(old),
-                "--card {old}={new}: {old} is not among the saved cards that are left: {}",
+                "--card {old}={new}: {old} is not among the saved interfaces that are left: {}",
                 open.join(", ")
             );
             ensure!(
                 free.contains(new),
-                "--card {old}={new}: {new} is not among this host's free cards: {}",
+                "--card {old}={new}: {new} is not among this host's free interfaces: {}",
                 free.join(", ")
             );
             mapping.decided.insert(old.clone(), new.clone());
@@ -104,14 +104,14 @@ impl<'a> Mapping<'a> {
                 Some(new) if new != NONE && new != old => new.to_owned(),
                 Some(_) | None => continue,
             };
-            user.say(&format!("The card {old} becomes {new}."))?;
+            user.say(&format!("The interface {old} becomes {new}."))?;
             names.insert(old.clone(), new);
         }
         Ok(names)
     }
 
     fn free_cards(&self, host: &Host) -> String {
-        let mut text = "These cards of this host are free:\n".to_owned();
+        let mut text = "These interfaces of this host are free:\n".to_owned();
         for (name, mac) in self.present.iter().filter(|(name, _)| !self.is_taken(name)) {
             let state = match cards::attribute(host, name, "carrier").as_deref() {
                 Some("1") => "connected",
@@ -129,7 +129,7 @@ impl<'a> Mapping<'a> {
         let options = self.options();
         let default = options.iter().find(|new| *new == old);
         let hint = default.map(|new| format!(" An empty answer means {new}.")).unwrap_or_default();
-        let question = format!("Which card replaces {old} ({line})?{hint}");
+        let question = format!("Which interface replaces {old} ({line})?{hint}");
         for _ in 0..MOST_QUESTIONS {
             let Some(reply) = user.ask(&question, &all)? else { break };
             let mut numbered = (1_usize..).zip(&all);
@@ -137,12 +137,12 @@ impl<'a> Mapping<'a> {
                 numbered.find(|(number, new)| reply == **new || reply == number.to_string());
             match named.map(|(_, new)| new).or(default.filter(|_| reply.is_empty())) {
                 Some(new) if options.contains(new) => return Ok(new.clone()),
-                Some(taken) => user.say(&format!("{taken} already replaces another card."))?,
+                Some(taken) => user.say(&format!("{taken} already replaces another interface."))?,
                 None => {}
             }
         }
         bail!(
-            "nothing was changed: no card has the MAC address of {old}; choose one at a terminal, \
+            "nothing was changed: no interface has the MAC address of {old}; choose one at a terminal, \
              or restore on the host with --card {old}=NEW, where NEW is one of: {}",
             options.join(", ")
         )

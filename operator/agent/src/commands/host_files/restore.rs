@@ -99,7 +99,7 @@ impl Restore<'_> {
         let mapping = Mapping::new(host, saved, &options.cards)?;
         let must_choose = !mapping.unmatched().is_empty();
         let question =
-            format!("{node} has other network cards. Assign them, to restore its files?");
+            format!("{node} has other network interfaces. Assign them, to restore its files?");
         if options.decline || must_choose && !self.agrees(&question)? {
             return Ok(declined);
         }
@@ -131,8 +131,8 @@ impl Restore<'_> {
             user.say(&format!("The restore was rolled back, because {why}."))?;
             let may_retry = must_choose && !options.yes;
             ensure!(
-                may_retry && user.confirm("Assign the cards again?")? == Some(true),
-                "{node} has its files from before; check the cards and cables, and run the command again"
+                may_retry && user.confirm("Assign the interfaces again?")? == Some(true),
+                "{node} has its files from before; check the interfaces and cables, and run the command again"
             );
         }
     }
@@ -204,7 +204,7 @@ impl Restore<'_> {
             let is_vlan = word.split_once('.').is_some_and(|(card, _)| present.contains_key(card));
             ensure!(
                 !is_vlan || word.len() <= LONGEST_NAME,
-                "the name {word} has more than {LONGEST_NAME} characters; give its card a shorter name on {node}"
+                "the name {word} has more than {LONGEST_NAME} characters; give its interface a shorter name on {node}"
             );
         }
         Ok(())

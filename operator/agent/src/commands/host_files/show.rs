@@ -24,7 +24,7 @@ pub(super) fn everything(saved: &Document) -> String {
             saved.modes.get(path).map(|mode| format!(", mode {mode:04o}")).unwrap_or_default();
         text += &format!("\n==> {path}{mode}{remark} <==\n{}\n", content.trim_end());
     }
-    text += "\n==> Network cards <==\n";
+    text += "\n==> Network interfaces <==\n";
     for (name, mac) in &saved.cards {
         text += &format!("{name:16}{mac}\n");
     }

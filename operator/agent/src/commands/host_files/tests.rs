@@ -78,8 +78,8 @@ fn a_wrong_or_incomplete_mapping_leaves_the_host_as_it_was() {
         ("eno3=nic3", "rolled back, because n2 runs"),
         ("eno1=nic3 eno2=none eno3=nic2", "rolled back, because 10.0.0.2 no longer answered"),
         ("", "--card eno3=NEW, where NEW is one of: nic2, nic3, none"),
-        ("eno9=nic2", "eno9 is not among the saved cards"),
-        ("eno1=nic2 eno3=nic2", "nic2 is not among this host's free cards"),
+        ("eno9=nic2", "eno9 is not among the saved interfaces"),
+        ("eno1=nic2 eno3=nic2", "nic2 is not among this host's free interfaces"),
     ] {
         let machine = Installation::fresh();
         assert_untouched(&machine, run_with(&machine, &saved(), &agreed(cards), ""), cause);

@@ -55,7 +55,7 @@ fn entry(name: &str, change: &PveChange) -> Option<LogEntry> {
     let status = change.status.as_ref().filter(|status| status.released_stage > 0)?;
     let (result, is_warning) = match status.outcome? {
         Outcome::Succeeded => ("succeeded", false),
-        Outcome::Superseded => ("was superseded", false),
+        Outcome::Superseded => ("was replaced", false),
         Outcome::RolledBack => ("was rolled back", true),
         Outcome::Failed => ("failed", true),
     };

@@ -11,10 +11,12 @@ use pvecm_core::health::notify::{Bulletin, Journal, Message, Schedule, Settings,
 use pvecm_core::health::{Code, Effect, Problem, Scope, Severity};
 use pvecm_core::ids::NodeId;
 use pvecm_core::node::succession::REPLACEMENT_STEPS;
+use pvecm_core::reason::compat;
 use pvecm_crds::host::{NotificationTest, PveHostStatus};
 use tokio::time::Instant;
 
 use self::test_message::TestMessage;
+use crate::SERVER_NAMESPACE;
 use crate::components::env::Env;
 use crate::components::exchange::{Exchange, Topic};
 use crate::components::monitor::Monitors;
@@ -268,9 +270,12 @@ impl Notifications {
         if let Some(url) = settings.and_then(|settings| settings.page_url.as_ref()) {
             body.push_str(&format!("Or open the web page: {url}\n"));
         }
+        let has_server_on_node = env.identity.has_server_on_node;
+        if has_server_on_node {
+            body = compat::without_namespace(SERVER_NAMESPACE, &body);
+        }
         let mut notification = Notification { severity, subject, body, can_read_targets };
         let host = env.host.clone();
-        let has_server_on_node = env.identity.has_server_on_node;
         self.job.start(&env.host, async move {
             // The message advises commands that need the server.
             if has_server_on_node

@@ -34,22 +34,12 @@ impl TestMessage {
             return;
         }
         let node = &env.state.hostname;
-        let notification = Notification {
-            severity: None,
-            subject: format!(
-                "{}: test notification",
-                env.api.cluster().map_or(node, |claim| &claim.name)
-            ),
-            body: format!(
-                "This test was sent by {node}. Notifications about the cluster's problems arrive in the same way.\n"
-            ),
-            can_read_targets,
-        };
+        let cluster = env.api.cluster().map_or(node, |claim| &claim.name);
+        let notification = Notification::test(cluster, node, can_read_targets);
         let notifier = env.host.notifier.clone();
         self.job.start(&env.host, async move {
             let sent = notifier.notify(&notification);
-            let accepted =
-                sent.as_ref().is_ok_and(|channel| *channel != Channel::Proxmox(Vec::new()));
+            let accepted = sent.as_ref().is_ok_and(Channel::has_recipient);
             let message = sent
                 .map_or_else(|error| limited(&error.to_string()), |channel| channel.to_string());
             NotificationTest { request, accepted, message }

@@ -10,7 +10,8 @@ use pvecm_core::node::ledger::Ledger;
 use pvecm_crds::PveHost;
 use pvecm_crds::condition::kind;
 use pvecm_crds::host::{
-    ClusterMemory, HostAuthkey, HostHealth, NotificationTest, PendingImport, PveHostStatus,
+    ClusterMemory, HostAuthkey, HostHealth, HostInterface, NotificationTest, PendingImport,
+    PveHostStatus,
 };
 use serde_json::Value;
 use tokio::sync::watch;
@@ -215,6 +216,7 @@ fn health(Sources { env, monitors, findings, notification_test, .. }: &Sources<'
     let mut health = monitors.health(env, findings);
     health.notification_test = notification_test.cloned();
     health.runs_server = env.identity.runs_server;
+    health.interfaces = HostInterface::list(env.host.inspector.interfaces());
     health
 }
 

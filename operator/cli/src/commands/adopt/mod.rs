@@ -217,7 +217,9 @@ fn with_consequences(
                 ("Spec", format!("write {file}, and create {object} with approval: Manual")),
                 (
                     "File",
-                    format!("describe {name} in {file}; every change will need your approval"),
+                    format!(
+                        "save its present settings in {file}; every change will need your approval"
+                    ),
                 ),
             ));
             if let Some(former) = former {

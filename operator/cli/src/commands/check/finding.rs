@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::exit::failure::describe;
+use crate::output::Tone;
 
 /// How a check ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -12,6 +13,18 @@ pub enum Status {
     Failed,
     /// The check could not run, for example without the permission.
     Unknown,
+}
+
+impl Status {
+    /// Its colour and its word.
+    pub const fn shown(self) -> (Tone, &'static str) {
+        match self {
+            Self::Ok => (Tone::Good, "ok"),
+            Self::Warning => (Tone::Warning, "warning"),
+            Self::Failed => (Tone::Bad, "FAILED"),
+            Self::Unknown => (Tone::Warning, "unknown"),
+        }
+    }
 }
 
 /// What a check found.

@@ -20,18 +20,21 @@ use super::version;
 use crate::connection::Connection;
 use crate::exit::Verdict;
 use crate::exit::failure::describe;
-use crate::output::{self, Format, Text, Tone};
+use crate::output::{self, Format, Text, terms};
 use crate::source::{live, liveness};
 
 /// The arguments of `check`.
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("cluster_argument", |it| it.help("Try only this PveCluster [default: all]")))]
+#[command(mut_arg("cluster_argument", |it| it.help("Try only this cluster [default: all]")))]
 pub struct Args {
     #[command(flatten)]
     cluster: ClusterArg,
     /// Also exit with 1 for a warning, such as a failed trial.
     #[arg(long)]
     strict: bool,
+    /// Also list the checks that have passed.
+    #[arg(long)]
+    verbose: bool,
     /// The output format.
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
@@ -67,6 +70,7 @@ struct Report {
 
 /// Runs the checks. The exit code is 1 if one fails, and otherwise 2 if one could not run.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
+    terms::set_verbose(args.verbose);
     let mut report = Report::default();
     let connected = async {
         let (client, namespace) = connection.connect().await?;
@@ -79,7 +83,9 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         }
         Err(error) => report.add_unreachable(&error),
     }
-    output::print(args.output, &report, || report.text())?;
+    output::print(args.output, &report, || {
+        if terms::are_technical() { report.text() } else { report.brief() }
+    })?;
     report.verdict(args.strict)
 }
 
@@ -156,7 +162,7 @@ impl Report {
         };
         let fix = "on a standalone server, `pvecm-server status` shows what is down";
         self.add(Subject::ApiServer, Ok(Finding::failed(describe(error), fix)));
-        let reason = anyhow::anyhow!("needs the API server");
+        let reason = anyhow::anyhow!("needs the {}", terms::server());
         self.skip(
             &[Crds, Policies, Operator, Versions, Hosts, Tokens, Health, Trials, Accepted],
             &reason,
@@ -178,23 +184,33 @@ impl Report {
         self.checks.iter().any(|check| check.finding.status == status)
     }
 
+    /// The checks that have not passed, and one line for the others.
+    fn brief(&self) -> Text {
+        let mut facts = Vec::new();
+        let mut passed = 0;
+        for Check { name, finding } in &self.checks {
+            if finding.status == Status::Ok {
+                passed += 1;
+                continue;
+            }
+            facts
+                .push((name.label(), format!("{}: {}", finding.status.shown().1, finding.message)));
+            facts.extend(finding.fix.as_ref().map(|fix| ("", format!("Next: {fix}"))));
+        }
+        let mut text = Text::default();
+        text.facts(&facts);
+        let all = self.checks.len();
+        text.line(format!("{passed} of {all} checks passed; --verbose lists them"));
+        text
+    }
+
     fn text(&self) -> Text {
         let mut text = Text::default();
         for Check { name, finding } in &self.checks {
-            let (tone, status) = match finding.status {
-                Status::Ok => (Tone::Good, "ok"),
-                Status::Warning => (Tone::Warning, "warning"),
-                Status::Failed => (Tone::Bad, "FAILED"),
-                Status::Unknown => (Tone::Warning, "unknown"),
-            };
+            let (tone, status) = finding.status.shown();
             let label = format!("{:12}", name.label());
             let status = format!("{status:9}");
-            text.diagnostic(
-                &label,
-                tone,
-                &status,
-                &output::terms::with_readers_commands(&finding.message),
-            );
+            text.diagnostic(&label, tone, &status, &terms::with_readers_commands(&finding.message));
             if let Some(fix) = &finding.fix {
                 text.long_line(format!("{:12}{:9}{fix}", "", "fix:"));
             }
@@ -204,9 +220,9 @@ impl Report {
 }
 
 impl Subject {
-    const fn label(self) -> &'static str {
+    fn label(self) -> &'static str {
         match self {
-            Self::ApiServer => "API server",
+            Self::ApiServer => terms::choose("API server", "Server"),
             Self::Crds => "CRDs",
             Self::Policies => "Policies",
             Self::Operator => "Operator",
@@ -223,6 +239,16 @@ impl Subject {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_brief_form_has_what_is_wrong_and_one_line_for_the_rest() {
+        let mut report = Report::default();
+        report.add(Subject::Crds, Ok(Finding::ok("installed")));
+        report.add(Subject::Health, Ok(Finding::warning("n3 is offline", "switch it on")));
+        let expected = "Health   warning: n3 is offline\n         Next: switch it on\n\
+                        1 of 2 checks passed; --verbose lists them\n";
+        assert_eq!(report.brief().to_string(), expected);
+    }
 
     #[test]
     fn a_warning_fails_only_a_strict_check() {

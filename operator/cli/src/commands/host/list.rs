@@ -19,7 +19,7 @@ use crate::source::liveness;
 
 /// The arguments of `hosts`.
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("cluster_argument", |it| it.help("List only the hosts of this PveCluster")))]
+#[command(mut_arg("cluster_argument", |it| it.help("List only the hosts of this cluster")))]
 pub struct Args {
     #[command(flatten)]
     cluster: ClusterArg,

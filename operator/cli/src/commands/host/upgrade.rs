@@ -22,7 +22,7 @@ use crate::source::live::{is_connected, management_address, own_addresses};
 /// The arguments of `host upgrade`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The hosts, as `ssh` takes them [default: all hosts of the namespace that are not declared
+    /// The hosts, as `ssh` takes them [default: all that are not declared
     /// away or dead].
     #[arg(value_name = "HOST")]
     hosts: Vec<Destination>,

@@ -29,7 +29,7 @@ use crate::source::live::ClusterSnapshot;
 /// The flags of all `maintenance` commands.
 #[derive(Debug, clap::Args)]
 pub struct Flags {
-    /// The PveCluster [default: the only one in the namespace].
+    /// The cluster [default: the only one].
     #[arg(long = "in", value_name = "CLUSTER")]
     #[arg(add = completion::clusters(), value_parser = object_name::parse::<PveCluster>)]
     pub cluster_name: Option<String>,

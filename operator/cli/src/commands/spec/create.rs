@@ -14,14 +14,14 @@ use pvecm_crds::{PveCluster, PveClusterSpec, PveHost, convert};
 use super::hosts::EnrolFlags;
 use super::{links, nodes};
 use crate::connection::Connection;
-use crate::dialogue::editor::checked;
+use crate::dialogue::editor::{Editor, checked};
 use crate::dialogue::flags::ApplyFlags;
 use crate::dialogue::preview::Target;
 use crate::dialogue::proposal::propose_edit;
 use crate::exit::Verdict;
 use crate::output::command_line;
 use crate::provision::ssh::Destination;
-use crate::source::live;
+use crate::source::live::{self, ClusterSnapshot};
 
 /// The arguments of `create`.
 #[derive(Debug, clap::Args)]
@@ -68,7 +68,10 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     object(sample)?;
     let existing =
         live::get::<PveCluster>(&Api::namespaced(client.clone(), &namespace), name).await?;
-    ensure!(existing.is_none(), "the cluster {name} exists; see `kubectl pvecm status {name}`");
+    if existing.is_some() {
+        let editor = Editor { client, namespace: namespace.clone(), name: name.clone() };
+        return Box::pin(resume(&editor, args)).await;
+    }
     let hosts = enrolment.hosts(&args.hosts, Role::Member, &args.apply, connection).await?;
     let networks =
         if args.network.is_empty() { vec![shared_network(&hosts)?] } else { args.network.clone() };
@@ -83,6 +86,30 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     Ok(verdict.unwrap_or_else(|| {
         Verdict::refused("not applied: the hosts have changed; run the command again")
     }))
+}
+
+/// Continues an earlier run with the same hosts and networks, whose cluster has yet to form.
+async fn resume(editor: &Editor, args: &Args) -> anyhow::Result<Verdict> {
+    let ClusterSnapshot { cluster, hosts, .. } = editor.snapshot().await?;
+    let is_listed = |given: &Destination| {
+        let given = given.to_string();
+        let given = given.rsplit('@').next().unwrap_or_default();
+        let is_it = |host: &PveHost| {
+            live::node_name(host) == given || live::own_addresses(host).any(|it| it == given)
+        };
+        hosts.values().any(is_it)
+    };
+    let has_link = |network: &IpNet| {
+        cluster.spec.links.iter().any(|link| link.network == Some(network.to_string()))
+    };
+    let is_same = cluster.spec.nodes.len() == args.hosts.len()
+        && args.hosts.iter().all(is_listed)
+        && args.network.iter().all(has_link);
+    let is_unformed = cluster.reported().is_none_or(|it| it.met.is_none())
+        && hosts.values().any(|host| host.status.as_ref().is_some_and(|it| it.running.is_none()));
+    let name = &editor.name;
+    ensure!(is_same && is_unformed, "the cluster {name} exists; see `kubectl pvecm status {name}`");
+    editor.propose(&args.apply, |_, _| Ok(())).await
 }
 
 fn link(number: i32, network: &str) -> Link {

@@ -67,6 +67,11 @@ impl Enrolment {
         Self { name: name.map(NodeName::to_string), ..self }
     }
 
+    /// Whether the hosts will allow edits of their addresses.
+    pub const fn allows_edits(&self) -> bool {
+        self.settings.allows_host_edits
+    }
+
     /// Uses logins that are open already, so that `ssh` does not ask for the password again.
     pub fn logged_in(self, sessions: impl IntoIterator<Item = Session>) -> Self {
         Self { sessions: sessions.into_iter().collect(), ..self }
@@ -182,7 +187,13 @@ pub fn refusal(hindrances: &[Hindrance]) -> Refusal {
     for (why, _) in hindrances {
         output::note(why);
     }
-    let flags: Vec<_> = hindrances.iter().filter_map(|(_, flag)| *flag).collect();
+    let mut flags = Vec::new();
+    for flag in hindrances.iter().filter_map(|(_, flag)| *flag) {
+        // A flag that is given twice is a usage error.
+        if !flags.iter().any(|known: &&str| known.ends_with(flag)) {
+            flags.push(flag);
+        }
+    }
     if !flags.is_empty() {
         output::note(format!("Next:   {} {}", command_line::typed(), flags.join(" ")));
     }

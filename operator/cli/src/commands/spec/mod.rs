@@ -52,7 +52,7 @@ pub enum SpecCommand {
     Migration(settings::Migration),
     /// Edit the spec in $VISUAL or $EDITOR, then show the plan, ask, and follow it.
     Edit(Args),
-    /// Print the spec as a file for `apply` or a repository.
+    /// Print the spec as a file for `apply` or Git.
     Export(ClusterArg),
     /// Keep or revert an edit of corosync.conf that you have made by hand.
     #[command(subcommand)]

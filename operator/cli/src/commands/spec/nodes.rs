@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::ids::NodeName;
 use pvecm_crds::PveHost;
-use pvecm_crds::cluster::{LinkAddress, Node, PveClusterSpec};
+use pvecm_crds::cluster::{HostNetwork, LinkAddress, Node, PveClusterSpec};
 use pvecm_crds::host::{AbsenceKind, Role};
 use pvecm_crds::reference::HostRef;
 
@@ -16,10 +16,12 @@ use super::addresses::{UseFlags, move_node};
 use super::hosts::{self, EnrolFlags, Hindrance};
 use crate::commands::host::absence::{self, Statement};
 use crate::connection::Connection;
+use crate::dialogue::earlier::Earlier;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::{EditFlags, HostFields, HostNeed};
 use crate::dialogue::user;
-use crate::exit::Verdict;
+use crate::exit::{Refusal, Verdict};
+use crate::output;
 use crate::provision::ssh::{Destination, Facts};
 use crate::source::live::{ClusterSnapshot, is_connected, node_name};
 
@@ -45,7 +47,7 @@ pub enum Command {
     Remove {
         /// The node.
         node: String,
-        /// The node is powered off for good. Say how you know, such as --dead="disk died".
+        /// It is permanently off. Say how you know: --dead="disk died".
         #[arg(long, value_name = "REASON", num_args = 0..=1, require_equals = true)]
         #[arg(default_missing_value = "confirmed by the administrator", conflicts_with_all = ["standalone", "dry_run"])]
         dead: Option<String>,
@@ -101,14 +103,21 @@ impl Command {
                 let editor = open(flags, *with_guests).await?;
                 let spec = editor.snapshot().await?.cluster.spec;
                 let with_guests = *with_guests;
-                let enrolment =
-                    enrolment.checked_by(move |facts| hindrances(&spec, facts, with_guests));
+                let allows_edits = enrolment.allows_edits();
+                let enrolment = enrolment.checked_by(move |facts| {
+                    let mut found = hindrances(&spec, facts, with_guests);
+                    found.extend(address_hindrances(&spec, facts, allows_edits));
+                    found
+                });
                 let given = std::slice::from_ref(host);
                 let hosts = enrolment.hosts(given, Role::Member, &flags.apply, connection).await?;
                 Box::pin(add(&editor, &hosts[0], name.as_ref(), with_guests, flags)).await
             }
             Self::Remove { node, dead, standalone, share_storage, flags } => {
                 let editor = open(flags, dead.is_some() || *standalone).await?;
+                if Earlier::is_repeated(&editor.cluster().await?) {
+                    return editor.propose(&flags.apply, |_, _| Ok(())).await;
+                }
                 let storages = standalone.then_some(share_storage.as_slice());
                 Box::pin(remove(&editor, node, storages, dead.as_deref(), flags)).await
             }
@@ -138,12 +147,62 @@ async fn add(
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
     let edit = |spec: &mut PveClusterSpec, _: &ClusterSnapshot| with(spec, host, name);
-    if with_guests {
+    let result = if with_guests {
         let needed = HostFields { host: host.name_any(), need: HostNeed::ImportGuests };
         Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
     } else {
         editor.propose(&flags.apply, edit).await
+    };
+    let is_claimed = host.status.as_ref().is_some_and(|status| status.cluster.is_some());
+    if !is_claimed && result.as_ref().is_err_and(anyhow::Error::is::<Refusal>) {
+        let name = host.name_any();
+        output::note(format!(
+            "{name} keeps its agent for the next attempt. Otherwise run `kubectl pvecm host remove \
+             {name} -n {}`, and `apt purge pvecm-agent` there",
+            editor.namespace
+        ));
     }
+    result
+}
+
+/// What keeps a machine from getting its addresses in the networks that the spec configures.
+pub(super) fn address_hindrances(
+    spec: &PveClusterSpec,
+    facts: &Facts,
+    allows_edits: bool,
+) -> Vec<Hindrance> {
+    if facts.conf.is_some() || facts.enrolment.is_some() {
+        return Vec::new();
+    }
+    let name = &facts.hostname;
+    let has_address = |network: &str| {
+        let network = network.parse::<IpNet>();
+        network.is_ok_and(|it| facts.addresses.iter().any(|own| it.contains(&own.addr())))
+    };
+    let mut found = Vec::new();
+    let mut lacking = Vec::new();
+    for HostNetwork { network, interface, .. } in &spec.networks {
+        if has_address(network) {
+            continue;
+        }
+        if facts.interfaces.is_empty() || facts.interfaces.contains(interface) {
+            lacking.push(network.as_str());
+        } else {
+            let why =
+                format!("{name} has no interface {interface}; give it an address in {network}");
+            found.push((why, None));
+        }
+    }
+    let management = spec.management.as_ref().and_then(|it| it.network.as_deref());
+    lacking.extend(management.filter(|network| !has_address(network)));
+    if !lacking.is_empty() && !allows_edits {
+        let why = format!(
+            "{name} needs an address in {}, which its agent may add only with your consent",
+            lacking.join(" and ")
+        );
+        found.push((why, Some("--allow-host-edits")));
+    }
+    found
 }
 
 /// What keeps a machine from joining, as far as it shows without an agent.
@@ -229,8 +288,9 @@ async fn remove(
         && is_member
         && snapshot.hosts.values().any(|it| it.name_any() == host && is_off(it))
     {
-        let why =
-            format!("{node} is off, and must run for its removal. If it is gone for good, say so");
+        let why = format!(
+            "{node} is off, and must run for its removal. If it is permanently off, say so"
+        );
         return Err(hosts::refusal(&[(why, Some("--dead"))]).into());
     }
     if let Some(because) = dead {

@@ -218,6 +218,27 @@ fn all_obstacles_of_a_new_node_are_found_before_its_agent_is_installed() {
     assert_eq!(flags, [Some("--with-guests"), Some("--name NAME --allow-host-edits"), None]);
 }
 
+#[test]
+fn a_new_host_is_checked_for_the_networks_that_the_spec_configures() {
+    let mut spec: PveClusterSpec =
+        serde_json::from_value(crate::fake::cluster()["spec"].take()).unwrap();
+    let network = "10.0.1.0/24".to_owned();
+    spec.networks.push(pvecm_crds::cluster::HostNetwork::new(network, "eno2".to_owned(), None));
+    let found = |interface: &str, address: &str, allows_edits| {
+        let facts = crate::provision::ssh::Facts {
+            hostname: "n4".to_owned(),
+            interfaces: vec![interface.to_owned()],
+            addresses: vec![address.parse().unwrap()],
+            ..Default::default()
+        };
+        nodes::address_hindrances(&spec, &facts, allows_edits)
+    };
+    assert_eq!(found("eno2", "10.0.0.4/24", false)[0].1, Some("--allow-host-edits"));
+    assert!(found("eth1", "10.0.0.4/24", true)[0].0.starts_with("n4 has no interface eno2"));
+    assert_eq!(found("eno2", "10.0.0.4/24", true), []);
+    assert_eq!(found("eth1", "10.0.1.4/24", false), []);
+}
+
 /// n1 has a crash of the future, so that its entry never expires.
 fn crashes() -> Vec<pvecm_crds::problem::Problem> {
     let crash = json!({"code": "NodeCrashed", "severity": "Risk", "node": "n1", "headline": "",

@@ -44,15 +44,7 @@ pub async fn undo(
 ) -> anyhow::Result<Verdict> {
     let snapshot = editor.snapshot().await?;
     if let Some(last) = Earlier::of(&snapshot.cluster).last().filter(|_| change.is_none()) {
-        output::note(format!("undoing `{}`", last.command));
-        let restore = |spec: &mut PveClusterSpec, now: &ClusterSnapshot| {
-            ensure!(
-                Earlier::of(&now.cluster).last() == Some(last),
-                "the spec was edited meanwhile; run the command again"
-            );
-            Ok(last.restore(spec, now)?)
-        };
-        return editor.propose(&flags.styled(Style::Undo), restore).await;
+        return editor.undo(last, flags).await;
     }
     if let Some(met) = last_met(&snapshot.cluster).filter(|_| change.is_none()) {
         output::note("undoing all edits since the cluster last matched its spec");

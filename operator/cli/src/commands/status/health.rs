@@ -9,8 +9,8 @@ use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::problem::Severity;
 
-use crate::output::Tone;
 use crate::output::render::problems;
+use crate::output::{Tone, terms};
 
 const SPLIT_BRAIN: &str = "SPLIT BRAIN";
 
@@ -94,7 +94,11 @@ impl Health {
             Some(("True", reason::SPLIT_BRAIN)) => Self::new(Level::Critical, SPLIT_BRAIN),
             Some(("False", _)) => Self::new(Level::Critical, "NO QUORUM"),
             _ if status.observed_generation < cluster.metadata.generation => {
-                Self::new(Level::Warning, "Waiting for the operator to read the edited spec")
+                let reader = terms::operator();
+                Self::new(
+                    Level::Warning,
+                    format!("Waiting for the {reader} to read the edited spec"),
+                )
             }
             // A cluster that is being created has no quorum to lose.
             Some(("True", _) | (_, reason::NOT_FORMED)) => Self::of_progress(status),
@@ -182,11 +186,15 @@ pub fn stale(cluster: &PveCluster) -> Option<String> {
     let seen = cluster.reported().and_then(|status| status.observed_generation);
     match (seen, cluster.metadata.generation) {
         (None, _) => Some(
-            "there is no status yet; check that the operator runs and watches this namespace"
-                .to_owned(),
+            terms::choose(
+                "there is no status yet; check that the operator runs and watches this namespace",
+                "there is no status yet; run `kubectl pvecm check`",
+            )
+            .to_owned(),
         ),
-        (Some(seen), Some(now)) if seen < now => Some(format!(
-            "the spec was edited, and this status is for generation {seen}, not {now}"
+        (Some(seen), Some(now)) if seen < now => Some(terms::choose(
+            format!("the spec was edited, and this status is for generation {seen}, not {now}"),
+            "this status is from before the last edit".to_owned(),
         )),
         (Some(_), _) => None,
     }

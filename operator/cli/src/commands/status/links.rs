@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use crate::dialogue::measure::{self, current, managed_elsewhere};
 use crate::exit::{Verdict, refuse};
-use crate::output::{Format, GAP, Text, Tone, WIDTH, print};
+use crate::output::{Format, GAP, Text, Tone, print, width};
 use crate::source::live::ClusterSnapshot;
 use crate::source::liveness;
 
@@ -280,7 +280,7 @@ fn add_matrix(text: &mut Text, paths: &[PathView]) {
         paths.iter().map(|path| ((path.link, &*path.from, &*path.to), path.class)).collect();
     let longest = names.iter().map(|name| name.len()).max().unwrap_or(0);
     let column = longest.max("Broken".len()) + usize::from(GAP);
-    let peers_per_table = ((WIDTH - "LINK".len()) / column).saturating_sub(1).max(1);
+    let peers_per_table = ((width() - "LINK".len()) / column).saturating_sub(1).max(1);
     for peers in names.chunks(peers_per_table) {
         let row = |link: i32, from: &str| -> Vec<String> {
             let cells = peers.iter().map(|to| match classes.get(&(link, from, *to)) {
@@ -452,7 +452,7 @@ Details
         let mut text = Text::default();
         add_matrix(&mut text, &pairs.filter(|(from, to)| from != to).map(path).collect::<Vec<_>>());
         let text = text.to_string();
-        assert!(text.lines().all(|line| line.len() <= WIDTH), "{text}");
+        assert!(text.lines().all(|line| line.len() <= width()), "{text}");
         assert_eq!(text.matches("Broken").count(), 16 * 15);
     }
 

@@ -54,6 +54,8 @@ pub struct Facts {
     pub guests: Vec<String>,
     /// Its addresses, apart from loopback and link-local ones.
     pub addresses: Vec<IpNet>,
+    /// The names of its network interfaces. Empty if they are unknown.
+    pub interfaces: Vec<String>,
     /// Where the host is enrolled.
     pub enrolment: Option<Enrolled>,
     /// The file with the last spec that was met, as the agent of a server on a node keeps it. It is
@@ -108,7 +110,9 @@ impl Facts {
         let json = |key| reply.file(key).and_then(|text| serde_json::from_str(&text).ok());
         let guests: Value = json("guests").unwrap_or_default();
         let addresses = reply.get("addresses").unwrap_or_default();
+        let interfaces = reply.get("interfaces").unwrap_or_default();
         Self {
+            interfaces: interfaces.split_whitespace().map(str::to_owned).collect(),
             guests: guests["ids"]
                 .as_object()
                 .into_iter()

@@ -51,6 +51,7 @@ facts() {
     reply conf "$(encoded /etc/pve/corosync.conf)"
     reply guests "$(encoded /etc/pve/.vmlist)"
     reply addresses "$(ip -oneline address show scope global 2>/dev/null | tr -s ' ' | cut -d' ' -f4 | xargs)"
+    reply interfaces "$(ip -oneline link show 2>/dev/null | cut -d' ' -f2 | sed 's/[@:].*//' | xargs)"
     members=$(encoded /etc/pve/.members)
     reply members "$members"
     [ -n "$members" ] || reply own-conf "$(encoded /etc/corosync/corosync.conf)"
@@ -201,7 +202,7 @@ offer_files() {
     [ -n "$directory" ] || directory=$(mktemp -d -t pvecm-files.XXXXXX)
     head --bytes="$1" >"$directory/saved.json"
     { output=$(pvecm-agent host-files restore --relay --from "$directory/saved.json" ${2:+--yes} 2>&1 >&3); } 3>&1 ||
-        fail "${output#Error: }"
+        fail "${output#[Ee]rror: }"
 }
 
 # apt must not remove corosync-qdevice later, as a package that only the agent has needed.

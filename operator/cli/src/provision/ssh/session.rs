@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use pvecm_core::ids::{ClusterName, NodeName};
+use pvecmctl::host_key;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader, Take};
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 use tokio::task::JoinHandle;
@@ -72,7 +73,22 @@ impl Session {
         name: &Destination,
         options: &[&str],
     ) -> Result<Self, SshError> {
-        let mut session = Self::spawn(destination, name, options).map_err(SshError::Spawn)?;
+        let mut trust = name.host().map(cluster_trust).unwrap_or_default();
+        let result = Self::open_trusting(destination, options, &trust).await;
+        let has_ignored_user = trust.pop_if(|last| *last == host_key::WITHOUT_USERS_KEYS).is_some();
+        // The cluster has the old key of a reinstalled node, and the user may have verified the new one.
+        if has_ignored_user && matches!(result, Err(SshError::HostKeyChanged(_))) {
+            return Self::open_trusting(destination, options, &trust).await;
+        }
+        result
+    }
+
+    async fn open_trusting(
+        destination: &Destination,
+        options: &[&str],
+        trust: &[String],
+    ) -> Result<Self, SshError> {
+        let mut session = Self::spawn(destination, options, trust).map_err(SshError::Spawn)?;
         let reply = session.exchange("inspect the host", &[SCRIPT.as_bytes()]).await?;
         session.is_logging_in.store(false, Ordering::Relaxed);
         if reply.get("uid").as_deref() != Some("0") {
@@ -253,14 +269,14 @@ impl Session {
         prompt_of(&self.exchange_in_time(RESTORE_FILES, &[line.as_bytes()]).await?)
     }
 
-    fn spawn(destination: &Destination, name: &Destination, options: &[&str]) -> io::Result<Self> {
+    fn spawn(destination: &Destination, options: &[&str], trust: &[String]) -> io::Result<Self> {
         let mut command = Command::new(if destination.is_local() { "sh" } else { "ssh" });
         if destination.is_local() {
             // Ctrl-C must not interrupt dpkg.
             command.process_group(0);
         } else {
             command.args(OPTIONS.iter().chain(options).flat_map(|&option| ["-o", option]));
-            command.args(name.host().map(cluster_trust).unwrap_or_default());
+            command.args(trust);
             command.args(["--", &destination.to_string(), "sh"]);
         }
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -339,17 +355,13 @@ fn prompt_of(reply: &Reply) -> Result<Option<Prompt>, SshError> {
     prompt.map_err(|error| SshError::Command { action: RESTORE_FILES, cause: error.to_string() })
 }
 
-/// On a node, makes `ssh` accept the host key that Proxmox VE has on record for another node. Before
-/// version 8.2, all those keys are in the system's file.
+/// On a node, makes `ssh` accept the host key that Proxmox VE has on record for another node.
 pub fn cluster_trust(node: &str) -> Vec<String> {
     let directory = format!("/etc/pve/nodes/{node}");
     if node.parse::<NodeName>().is_err() || !Path::new(&directory).exists() {
         return Vec::new();
     }
-    vec![
-        format!("-oHostKeyAlias={node}"),
-        format!("-oGlobalKnownHostsFile={directory}/ssh_known_hosts /etc/ssh/ssh_known_hosts"),
-    ]
+    host_key::options(node, &host_key::file_of(node))
 }
 
 /// Returns the error output. During the login it is also shown, because ssh may wait for the touch of a key.
@@ -361,11 +373,15 @@ async fn collect(
     let mut reader = BufReader::new(stderr.take(MAX_OUTPUT));
     let mut bytes = Vec::new();
     let mut shown = 0;
+    let mut is_key_warning = false;
     // After a read error, the output so far is still the best explanation.
     while reader.read_until(b'\n', &mut bytes).await.is_ok_and(|count| count > 0) {
         let line = String::from_utf8_lossy(&bytes[std::mem::replace(&mut shown, bytes.len())..]);
+        // ssh's warning about a changed key would advise deleting the cluster's file.
+        is_key_warning |= line.starts_with("@@@@");
         // The caller reports these itself, or tries an address next.
         if is_logging_in.load(Ordering::Relaxed)
+            && !is_key_warning
             && !line.trim().is_empty()
             && !line.starts_with("ssh: ")
         {

@@ -1,5 +1,6 @@
 //! The form that says what an action will do, and asks for its input.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
@@ -161,8 +162,26 @@ fn networks(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
             }
             label.typed {
                 "Interface on which each node gets an address"
-                input name="interface" value=[interface] maxlength="15";
+                (interface_field(snapshot, interface))
             }
+        }
+    }
+}
+
+/// A choice of the interfaces that can get an address on all nodes. An earlier agent reports none.
+fn interface_field(snapshot: &ClusterSnapshot, given: Option<&str>) -> Markup {
+    let healths = snapshot.hosts.values().filter_map(|it| it.status.as_ref()?.health.as_ref());
+    let usable = healths.filter(|health| !health.interfaces.is_empty()).map(|health| {
+        let free = health.interfaces.iter().filter(|it| it.port_of.is_none());
+        free.map(|it| it.name.as_str()).collect::<BTreeSet<_>>()
+    });
+    let Some(shared) = usable.reduce(|all, own| &all & &own) else {
+        return html! { input name="interface" value=[given] maxlength="15"; };
+    };
+    html! {
+        select name="interface" {
+            option value="" { "None: the nodes have addresses there" }
+            @for name in shared { option value=(name) selected[given == Some(name)] { (plain(name)) } }
         }
     }
 }

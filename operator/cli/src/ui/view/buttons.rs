@@ -96,8 +96,9 @@ impl Buttons<'_> {
         }
     }
 
-    /// The button that helps with a condition of this reason.
-    pub fn for_reason(self, reason: &str) -> Markup {
+    /// The buttons that help with a condition of this reason. `can_undo` says that the change of the
+    /// last edit was rolled back.
+    pub fn for_reason(self, reason: &str, can_undo: bool) -> Markup {
         let known = [
             (Reason::Failed.as_str(), Kind::Retry),
             (Reason::RolledBack.as_str(), Kind::Retry),
@@ -106,7 +107,14 @@ impl Buttons<'_> {
             (Cause::HostNotEnrolled.reason(), Kind::Away),
         ];
         let found = known.into_iter().find(|(known, _)| *known == reason && self.are_shown());
-        html! { @if let Some((_, kind)) = found { p.buttons { (self.one(kind)) } } }
+        html! {
+            @if let Some((_, kind)) = found {
+                p.buttons {
+                    @if can_undo && kind == Kind::Retry { (self.one(Kind::Undo)) }
+                    (self.one(kind))
+                }
+            }
+        }
     }
 
     /// The ways to live with a problem.

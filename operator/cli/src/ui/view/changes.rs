@@ -29,7 +29,7 @@ fn last_edit(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
     let content = html! {
         div.spread {
             @if let Some(edit) = earlier.last() { p { (prose(&format!("`{}`", edit.command))) } }
-            p.buttons { @if has_failed { (buttons.one(Kind::Retry)) } (buttons.one(Kind::Undo)) }
+            p.buttons { (buttons.one(Kind::Undo)) @if has_failed { (buttons.one(Kind::Retry)) } }
         }
     };
     let is_offered = buttons.are_shown() && (has_failed || earlier.last().is_some());
@@ -73,17 +73,17 @@ pub fn state(change: &PveChange) -> State {
         None if released(change) == 0 => State::new(Tone::Busy, "Waiting"),
         None => State::new(Tone::Busy, "In progress"),
         Some(Outcome::Succeeded) => State::new(Tone::Good, "Succeeded"),
-        Some(Outcome::Superseded) => State::new(Tone::Plain, "Superseded"),
+        Some(Outcome::Superseded) => State::new(Tone::Plain, "Replaced"),
         Some(Outcome::RolledBack) => State::new(Tone::Warning, "Rolled back"),
         Some(Outcome::Failed) => State::new(Tone::Bad, "Failed"),
     }
 }
 
-/// A risk, under the name that `rollout.maxRisk` uses.
+/// A risk. An administrator would take the API's `NodeRestart` for a reboot.
 pub const fn risk(risk: Risk) -> State {
     match risk {
-        Risk::Live => State::new(Tone::Good, "Live"),
-        Risk::NodeRestart => State::new(Tone::Warning, "NodeRestart (no reboot)"),
+        Risk::Live => State::new(Tone::Good, "No interruption"),
+        Risk::NodeRestart => State::new(Tone::Warning, "Daemon restart"),
         Risk::Outage => State::new(Tone::Bad, "Outage"),
         Risk::Recovery => State::new(Tone::Bad, "Recovery"),
         Risk::Dissolution => State::new(Tone::Bad, "Dissolution"),

@@ -14,6 +14,7 @@ use crate::commands::status::health::offline_members;
 use crate::commands::status::screen::{margin, qdevice};
 use crate::dialogue::measure;
 use crate::output::render::affected;
+use crate::output::render::problems::incidents;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::Kind;
 use crate::ui::mesh::Mesh;
@@ -28,33 +29,31 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, link: Option<i32>)
     let id = buttons.id;
     let cluster = &snapshot.cluster;
     let is_change_on_top = buttons.are_shown() && decisions::waiting_change(snapshot).is_some();
-    let Some(status) = cluster.reported() else { return problems::attention(buttons, cluster) };
+    let Some(status) = cluster.reported() else { return problems::view(buttons, snapshot) };
     let mesh = Mesh::of(snapshot);
     let topology = Topology::of_cluster(cluster, &mesh);
     let is_advised =
         |it: &Problem| it.next_steps().iter().any(|step| step.means.is_command("link"));
     let may_add_link = topology.links.len() < MOST_LINKS && !status.problems.iter().any(is_advised);
+    let news = problems::view(buttons, snapshot);
+    let questions =
+        html! { @if buttons.are_shown() { (decisions::view(buttons, snapshot, status)) } };
     html! {
-        (problems::faults(buttons, status))
-        @if buttons.are_shown() { (decisions::view(buttons, snapshot, status)) }
-        (problems::reboots(buttons, status))
+        @if incidents(status).is_empty() { (questions) (news) } @else { (news) (questions) }
         div.columns {
             div.side {
                 (card("quorum", "Quorum", &quorum(buttons, status)))
                 @if !is_change_on_top { (open_change(id, snapshot)) }
-                (problems::attention(buttons, cluster))
                 (guests::latest(buttons, snapshot))
                 (outside_copy(snapshot))
-                (verdict::trials(buttons))
-                (problems::risks(buttons, status))
                 (verdict::accepted(buttons, cluster))
             }
             div.wide {
                 section.card #topology {
                     div.spread { h2 { "Nodes and links" } @if may_add_link { (buttons.one(Kind::AddLink)) } }
-                    (diagram::view(&topology, None))
+                    (nodes::view(buttons, snapshot, status, &topology))
+                    (diagram::legends(&topology.links, None))
                 }
-                (nodes::view(buttons, snapshot, status))
                 @if mesh.members.len() > 1 {
                     @let paths = matrix::view(buttons, &mesh, &topology.links, link);
                     (card("paths", "Paths", &html! { (paths) (link_faults(status)) }))
@@ -106,6 +105,7 @@ fn quorum(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
                     "The version is unknown or differs between nodes"
                 }
             }
+            (verdict::trials(buttons))
         }
     }
 }

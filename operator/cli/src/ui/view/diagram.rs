@@ -11,7 +11,7 @@ use crate::ui::state::{State, Tone};
 use crate::ui::topology::{IDLE, Link, Node, Topology, WITNESS};
 
 /// With more nodes than this, the tiles are smaller and leave out the ID and the votes.
-pub const MAX_LARGE_TILES: usize = 8;
+const MAX_LARGE_TILES: usize = 8;
 /// The height of the first rail below a node, and the distance between two rails, in pixels.
 const FIRST_RAIL: usize = 36;
 const RAIL_GAP: usize = 20;
@@ -26,7 +26,7 @@ pub fn view(topology: &Topology, failures: Option<&Asked>) -> Markup {
         div.diagram.compact[nodes.len() > MAX_LARGE_TILES].many-links[links.len() > 4] {
             @if let Some(witness) = witness {
                 div #witness .witness.idle[witness.state == IDLE].(witness.state.tone.class()) {
-                    (part(&witness.name, if witness.state == IDLE { "Witness, not in use" } else { "QDevice witness" }, witness.state, lose(WITNESS)))
+                    (part(&witness.name, witness.role(), witness.state, lose(WITNESS)))
                 }
             }
             ul.nodes aria-label="Nodes" {
@@ -37,9 +37,14 @@ pub fn view(topology: &Topology, failures: Option<&Asked>) -> Markup {
                     }
                 }
             }
-            ul.links aria-label="Links" { @for link in links { (legend(link, failures)) } }
+            (legends(links, failures))
         }
     }
+}
+
+/// The links with their networks and states.
+pub fn legends(links: &[Link], failures: Option<&Asked>) -> Markup {
+    html! { ul.links aria-label="Links" { @for link in links { (legend(link, failures)) } } }
 }
 
 fn legend(link: &Link, failures: Option<&Asked>) -> Markup {
@@ -69,7 +74,8 @@ fn part(name: &str, detail: &str, state: State, checkbox: Option<Markup>) -> Mar
     }
 }
 
-fn detail(node: &Node) -> String {
+/// The ID and the votes.
+pub fn detail(node: &Node) -> String {
     match (node.id, node.votes) {
         (Some(id), Some(1)) => format!("ID {id} · 1 vote"),
         (Some(id), Some(votes)) => format!("ID {id} · {votes} votes"),

@@ -14,14 +14,17 @@ use crate::ui::state::Tone;
 
 const ON_STATUS_PAGE: usize = 4;
 
-pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
+pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, search: &str) -> Markup {
     let Some(GuestHistory { node, changes, is_writable }) = GuestHistory::best(snapshot) else {
         let hint = "`pvecmctl files status` on a node shows whether its file history is recording.";
         return notice(Tone::Plain, "No node reports a change of a guest", hint);
     };
     let now = now();
+    let wanted = search.to_lowercase();
+    let found: Vec<_> =
+        changes.iter().filter(|change| label(change).to_lowercase().contains(&wanted)).collect();
     let rows = html! {
-        @for change in changes {
+        @for change in &found {
             @let offer = change.restore.as_ref().filter(|_| is_writable);
             // With its own ID, a button with the focus never becomes that of another row.
             tr id=[offer.map(|offer| format!("offer/{}", offer.id))] {
@@ -47,10 +50,25 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
         @if !is_writable {
             (notice(Tone::Warning, "Nothing can be restored now", "/etc/pve is not writable."))
         }
-        (table(&["Guest", "Node", &format!("Time ({})", now.strftime("%Z")), "Change"], &rows))
+        (search_form(buttons, search))
+        @if found.is_empty() {
+            p { "None of the last " (changes.len()) " changes is of such a guest." }
+        } @else {
+            (table(&["Guest", "Node", &format!("Time ({})", now.strftime("%Z")), "Change"], &rows))
+        }
         p.hint { (prose(&source)) }
     };
     card("guests", "Changes of guests", &content)
+}
+
+fn search_form(buttons: Buttons<'_>, search: &str) -> Markup {
+    html! {
+        form.fields #search action=(View::GUESTS.name()) role="search" {
+            input type="hidden" name="cluster" value=(buttons.id);
+            input name="search" value=(search) aria-label="Name or ID of a guest" placeholder="Name or ID";
+            button.button { "Search" }
+        }
+    }
 }
 
 fn description(buttons: Buttons<'_>, change: &GuestChange) -> Markup {
@@ -78,7 +96,7 @@ pub fn latest(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
                 }
             }
         }
-        a href=(buttons.id.page(View::Guests).href()) { "Show the history" }
+        a href=(buttons.id.page(View::GUESTS).href()) { "Show the history" }
     };
     card("latest", "Guests", &content)
 }

@@ -85,7 +85,7 @@ fn of_cluster(page: &Page, snapshot: &ClusterSnapshot, operator: &Operator, user
         View::Action(_) | View::Run { .. } if user.powers != Powers::Act => {
             notice(Tone::Plain, "No actions", "They need a full login from `pvecmctl login`.")
         }
-        View::Guests => guests::view(buttons, snapshot),
+        View::Guests { search } => guests::view(buttons, snapshot, search.trim()),
         View::Action(action) => actions::form(buttons, snapshot, action),
         View::Run { id } => {
             run::view(buttons, snapshot, user.run.as_ref().filter(|run| run.id == *id))
@@ -94,7 +94,7 @@ fn of_cluster(page: &Page, snapshot: &ClusterSnapshot, operator: &Operator, user
     let what_if = View::WhatIf(Asked::default());
     let views = [
         ("Status", View::STATUS),
-        ("Guests", View::Guests),
+        ("Guests", View::GUESTS),
         ("Changes", View::Changes),
         ("What if", what_if),
     ];

@@ -1,91 +1,116 @@
-//! A card for each node, with what the diagram does not show.
+//! The table of the nodes and the witness.
 
 use std::net::{IpAddr, SocketAddr};
 
 use maud::{Markup, html};
 use pvecm_crds::PveHost;
-use pvecm_crds::cluster::{NodeStatus, PveClusterStatus};
-use pvecm_crds::host::PveHostStatus;
-use pvecm_crds::problem::Problem;
+use pvecm_crds::cluster::PveClusterStatus;
 
 use super::buttons::Buttons;
-use super::diagram::MAX_LARGE_TILES;
-use super::widgets::plain;
+use super::diagram::detail;
+use super::widgets::{plain, table};
 use crate::dialogue::measure;
 use crate::output::render::problems::{clock, now, span};
 use crate::source::live::{ClusterSnapshot, management_address, node_name};
 use crate::ui::action::{Action, Kind};
+use crate::ui::state::Tone;
+use crate::ui::topology::{Node, Topology};
 
 const PVEPROXY_PORT: u16 = 8006;
+const COLUMNS: [&str; 7] = ["Node", "State", "Links", "Version", "Guests", "Uptime", "Maintenance"];
 
-pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, status: &PveClusterStatus) -> Markup {
+pub fn view(
+    buttons: Buttons<'_>,
+    snapshot: &ClusterSnapshot,
+    status: &PveClusterStatus,
+    topology: &Topology,
+) -> Markup {
     let current = measure::current(snapshot);
-    let mut nodes: Vec<_> = status.nodes.iter().collect();
-    nodes.sort_by_key(|node| node.node_id.unwrap_or(i64::MAX));
-    html! {
-        div.tiles #details {
-            @for node in nodes {
-                @let host = current.iter().find(|host| node_name(host) == node.name);
-                (card(buttons, status, node, host.copied()))
+    let is_busy = status.maintenance.is_some() || buttons.cluster.maintenance_request().is_some();
+    let has_margin = status.quorum.as_ref().is_some_and(|quorum| quorum.failures_survived > 0);
+    let has_buttons = buttons.are_shown() && has_margin && !is_busy;
+    let columns = &COLUMNS[..COLUMNS.len() - usize::from(!has_buttons)];
+    let rows = html! {
+        @for node in &topology.nodes {
+            @let host = current.iter().find(|host| node_name(host) == node.name).copied();
+            @let is_online = status.nodes.iter().any(|it| it.name == node.name && it.online);
+            @let begin = Action::from(Kind::BeginMaintenance).with("node", &node.name);
+            tr id={ "node/" (node.name) } {
+                (name(node, host))
+                (state(buttons, status, node))
+                (addresses(node))
+                (facts(host))
+                @if has_buttons { td { @if is_online { (buttons.one(begin)) } } }
             }
+        }
+        @if let Some(witness) = &topology.witness {
+            tr #witness {
+                th scope="row" { (plain(&witness.name)) " " span.detail { (witness.role()) } }
+                td colspan=(columns.len() - 1) { (witness.state.inline()) }
+            }
+        }
+    };
+    table(columns, &rows)
+}
+
+/// `host` is `None` without a current report.
+fn name(node: &Node, host: Option<&PveHost>) -> Markup {
+    let address = host.and_then(management_address).and_then(|it| it.parse::<IpAddr>().ok());
+    html! {
+        th scope="row" {
+            @if let Some(address) = address {
+                a href={ "https://" (SocketAddr::new(address, PVEPROXY_PORT)) "/" }
+                    target="_blank" rel="noreferrer" title="Open Proxmox VE" { (plain(&node.name)) }
+            } @else {
+                (plain(&node.name))
+            }
+            " " span.detail { (detail(node)) }
         }
     }
 }
 
-/// `host` is `None` without a current report.
-fn card(
-    buttons: Buttons<'_>,
-    status: &PveClusterStatus,
-    node: &NodeStatus,
-    host: Option<&PveHost>,
-) -> Markup {
-    let address = host.and_then(management_address).and_then(|it| it.parse::<IpAddr>().ok());
-    let is_busy = status.maintenance.is_some() || buttons.cluster.maintenance_request().is_some();
-    let has_margin = status.quorum.as_ref().is_some_and(|quorum| quorum.failures_survived > 0);
-    let is_excused = status.excused_node() == Some(&node.name);
+fn state(buttons: Buttons<'_>, status: &PveClusterStatus, node: &Node) -> Markup {
+    // A node in maintenance is expected to be down, and a problem says more than the message.
+    let is_explained = status.excused_node() == Some(&node.name)
+        || status.problems.iter().any(|it| it.is_fault() && it.node.as_ref() == Some(&node.name));
+    let reported = status.nodes.iter().find(|it| it.name == node.name);
+    let message = reported.and_then(|it| it.message.as_ref()).filter(|_| !is_explained);
     html! {
-        section.card id={ "card/" (node.name) } {
-            div.spread {
-                h2 { (plain(&node.name)) }
-                @if let Some(address) = address {
-                    a href={ "https://" (SocketAddr::new(address, PVEPROXY_PORT)) "/" }
-                        target="_blank" rel="noreferrer" { "Open Proxmox VE" }
+        td {
+            (node.state.inline())
+            @if let Some(message) = message { p.hint { (buttons.sentence(message)) } }
+        }
+    }
+}
+
+/// An address has its state only if the link is in trouble there.
+fn addresses(node: &Node) -> Markup {
+    html! {
+        td.addresses {
+            @for (link, (address, state)) in &node.ports {
+                div {
+                    span { b { (link) } (plain(address)) }
+                    @if matches!(state.tone, Tone::Bad | Tone::Warning) { (state.inline()) }
                 }
-            }
-            dl.facts {
-                @if let Some(report) = host.and_then(|host| host.status.as_ref()) { (facts(report)) }
-                @for address in &node.addresses {
-                    dt { "Link " (address.link) } dd { (plain(&address.address)) }
-                }
-                @if let (Some(id), Some(votes), true) = (node.node_id, node.votes, status.nodes.len() > MAX_LARGE_TILES) {
-                    dt { "ID, votes" } dd { (id) ", " (votes) }
-                }
-            }
-            @if let Some(message) = node.message.as_ref().filter(|_| !is_excused) {
-                p.hint { (buttons.sentence(message)) }
-            } @else if host.is_none() {
-                p.hint { "There is no current report." }
-            }
-            @if node.online && has_margin && !is_busy {
-                (buttons.one(Action::from(Kind::BeginMaintenance).with("node", &node.name)))
             }
         }
     }
 }
 
 /// An earlier agent reports only some of them.
-fn facts(report: &PveHostStatus) -> Markup {
-    let Some(health) = &report.health else { return html! {} };
+fn facts(host: Option<&PveHost>) -> Markup {
+    let health = host.and_then(|host| host.status.as_ref()?.health.as_ref());
     let now = now();
+    let booted = health.and_then(|it| it.booted_at.as_ref());
     html! {
-        @if let Some(version) = &health.pve_version { dt { "Version" } dd { (plain(version)) } }
-        @if let Some(running) = &health.running_guests {
-            dt { "Guests" } dd { (running.len()) " running" }
+        td data-label="Version" {
+            @if let Some(version) = health.and_then(|it| it.pve_version.as_ref()) { (plain(version)) }
         }
-        @if let Some(booted) = &health.booted_at {
-            dt { "Uptime" } dd { (span(booted, now.timestamp())) }
-            dt { "Last boot" }
-            dd { (clock(booted, &now)) @if health.findings.iter().any(Problem::is_event) { ", unplanned" } }
+        td data-label="Guests" {
+            @if let Some(ids) = health.and_then(|it| it.running_guests.as_ref()) { (ids.len()) " running" }
+        }
+        td data-label="Uptime" title=[booted.map(|time| format!("Since {}", clock(time, &now)))] {
+            @if let Some(booted) = booted { (span(booted, now.timestamp())) }
         }
     }
 }

@@ -11,26 +11,34 @@ use super::buttons::Buttons;
 use super::widgets::{card, icon, notice, plain, prose, table, verbatim};
 use crate::commands::explain::{Matter, explain_during};
 use crate::commands::status::health::{Health, Level};
+use crate::dialogue::earlier::Earlier;
 use crate::output::render::problems as words;
+use crate::source::live::ClusterSnapshot;
 use crate::ui::action::{Action, Kind};
 use crate::ui::page::ClusterId;
 use crate::ui::state::Tone;
 
-/// What does not work. It stands above everything else.
-pub fn faults(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
-    list(buttons, "faults", "Problems", &words::incidents(status))
+/// The one list of what is wrong, the most urgent first.
+pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
+    let status = snapshot.cluster.reported();
+    let problems = status.map(|it| it.problems.as_slice()).unwrap_or_default();
+    let reboots: Vec<_> = problems.iter().filter(|it| it.is_event()).collect();
+    let parts = [
+        list(buttons, "faults", &status.map(words::incidents).unwrap_or_default()),
+        attention(buttons, snapshot),
+        list(buttons, "reboots", &reboots),
+    ];
+    let risks = list(buttons, "risks", &words::risks(problems));
+    let heading = match (parts.iter().all(|part| part.0.is_empty()), risks.0.is_empty()) {
+        (true, true) => return html! {},
+        (true, false) => "Risks",
+        (false, true) => "Problems",
+        (false, false) => "Problems and risks",
+    };
+    card("news", heading, &html! { @for part in &parts { (part) } (risks) })
 }
 
-pub fn reboots(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
-    let reboots: Vec<_> = status.problems.iter().filter(|it| it.is_event()).collect();
-    list(buttons, "reboots", "Unplanned reboots", &reboots)
-}
-
-pub fn risks(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
-    list(buttons, "risks", "Risks", &words::risks(&status.problems))
-}
-
-fn list(buttons: Buttons<'_>, id: &str, heading: &str, problems: &[&Problem]) -> Markup {
+fn list(buttons: Buttons<'_>, id: &str, problems: &[&Problem]) -> Markup {
     let now = words::now();
     let tone = |problem: &Problem| match problem.severity {
         Severity::Critical => Tone::Bad,
@@ -46,12 +54,14 @@ fn list(buttons: Buttons<'_>, id: &str, heading: &str, problems: &[&Problem]) ->
                 } @else {
                     @for line in problem.evidence.lines() { p { (buttons.verbatim_sentence(line)) } }
                 }
-                p.next { strong { "Next step " } (buttons.next_step(problem)) }
-                (buttons.alternatives(problem))
+                div.spread.steps {
+                    p.next { strong { "Next step " } (buttons.next_step(problem)) }
+                    (buttons.alternatives(problem))
+                }
             }
         }
     };
-    html! { @if !problems.is_empty() { (card(id, heading, &content)) } }
+    html! { @if !problems.is_empty() { div id=(id) { (content) } } }
 }
 
 /// The events that led to a reboot, and the remarks on it.
@@ -94,7 +104,8 @@ pub fn history(buttons: Buttons<'_>, status: &PveClusterStatus) -> Markup {
 }
 
 /// What `explain` says beyond the problems.
-pub fn attention(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
+fn attention(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
+    let cluster = &snapshot.cluster;
     let explanation = explain_during(cluster, None);
     // A change that runs normally has a section of its own.
     let has_section =
@@ -110,25 +121,24 @@ pub fn attention(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
     if !has_more {
         return html! {};
     }
+    let can_undo = Earlier::rolled_back(snapshot).is_some();
     let content = html! {
         @if let Some(stale) = &explanation.stale {
             (notice(Tone::Warning, "Not current", &buttons.capitalised(stale)))
         }
-        @for matter in matters() { (condition(buttons, cluster, matter)) }
+        @for matter in matters() { (condition(buttons, matter, can_undo)) }
         @if !explanation.absences.is_empty() {
             (buttons.sentences(&explanation.absences))
             (absent_nodes(buttons, cluster))
         }
         @if !warnings.is_empty() {
-            h3 { "Warnings about the spec" }
-            (buttons.sentences(warnings))
+            article.problem { h3 { "Warnings about the settings" } (buttons.sentences(warnings)) }
         }
         @if !explanation.waiting_for.is_empty() {
-            h3 { "Pending" }
-            (buttons.sentences(&explanation.waiting_for))
+            article.problem { h3 { "Pending" } (buttons.sentences(&explanation.waiting_for)) }
         }
     };
-    card("problems", "Needs attention", &content)
+    html! { div #problems { (content) } }
 }
 
 /// A button for each node that is declared absent.
@@ -141,7 +151,8 @@ fn absent_nodes(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {
     }
 }
 
-fn condition(buttons: Buttons<'_>, cluster: &PveCluster, matter: &Matter) -> Markup {
+fn condition(buttons: Buttons<'_>, matter: &Matter, can_undo: bool) -> Markup {
+    let cluster = buttons.cluster;
     let Matter { reason, sentence, page, .. } = matter;
     let tone = match Health::of(cluster).level {
         Level::Critical => Tone::Bad,
@@ -153,14 +164,13 @@ fn condition(buttons: Buttons<'_>, cluster: &PveCluster, matter: &Matter) -> Mar
     let arguments = format!("{name} -n {namespace}");
     html! {
         article.problem id={ "problem/" (reason) } {
-            h3 { (icon(tone)) (plain(reason)) }
-            p { (buttons.sentence(sentence)) }
+            h3 { (icon(tone)) span { (buttons.sentence(sentence)) } }
             @if let Some(page) = page {
                 p.next { strong { "Next step " } (prose(&page.act.replace("CLUSTER", &arguments))) }
-                (buttons.for_reason(reason))
+                (buttons.for_reason(reason, can_undo))
                 details {
                     summary { "Explanation" }
-                    p { (prose(page.means)) }
+                    p { (plain(reason)) ": " (prose(page.means)) }
                     @if !page.prevents.is_empty() { p { "Prevents: " (prose(page.prevents)) } }
                 }
             }

@@ -191,3 +191,22 @@ fn the_events_of_a_reboot_come_from_its_timeline_or_else_from_its_lines() {
         );
     }
 }
+
+#[test]
+fn the_form_for_a_link_offers_the_interfaces_that_all_nodes_can_use() {
+    let host = |name: &str, interfaces: Value| {
+        let host = json!({"metadata": {"name": name}, "spec": {},
+                          "status": {"health": {"interfaces": interfaces}}});
+        (name.parse().unwrap(), serde_json::from_value(host).unwrap())
+    };
+    let hosts = [
+        host("n1", json!([{"name": "eno1"}, {"name": "eno2"}, {"name": "eno3"}])),
+        host("n2", json!([{"name": "eno1", "portOf": "vmbr0"}, {"name": "eno2"}])),
+    ];
+    let cluster = serde_json::from_value(fake::cluster()).unwrap();
+    let snapshot = ClusterSnapshot { cluster, hosts: hosts.into(), witness: None, changes: vec![] };
+    let id = ClusterId::of(&snapshot.cluster);
+    let buttons = Buttons { id: &id, cluster: &snapshot.cluster, powers: Powers::Act };
+    let html = actions::form(buttons, &snapshot, &Kind::AddLink.into()).into_string();
+    assert_eq!(["eno1", "eno2", "eno3"].map(|name| html.contains(name)), [false, true, false]);
+}

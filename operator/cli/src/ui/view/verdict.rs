@@ -8,14 +8,14 @@ use super::widgets::{card, plain, prose};
 use crate::output::render::verdict as words;
 use crate::ui::action::{Action, Kind};
 
+/// One entry of a list of facts.
 pub fn trials(buttons: Buttons<'_>) -> Markup {
     let table = words::trials(buttons.cluster);
     let Some(summary) = table.summary() else { return html! {} };
-    let content = html! {
-        p { "SSH and the web interface between the nodes: " (summary) }
-        (buttons.sentences(&table.failures()))
-    };
-    card("trials", "Trials", &content)
+    html! {
+        dt { "Trials" }
+        dd #trials { "SSH and the web interface: " (summary) (buttons.sentences(&table.failures())) }
+    }
 }
 
 pub fn accepted(buttons: Buttons<'_>, cluster: &PveCluster) -> Markup {

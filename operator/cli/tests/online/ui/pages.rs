@@ -208,7 +208,7 @@ fn a_planned_reboot_is_no_incident() {
             "switch it on",
             "Switch it on",
             "Offline",
-            "Needs attention",
+            "Problems",
             "Broken",
             "Partly down",
         ] {
@@ -249,7 +249,7 @@ fn a_node_has_its_facts_and_its_link_only_while_its_report_is_current() {
     let setup = with_guests();
     setup.edit("n1", |host| host["status"]["nameAddresses"] = json!(["10.0.0.1"]));
     let page = setup.ui.get(STATUS);
-    assert_has(&page.text(), "Version9.1.1Guests2 runningUptime");
+    assert_has(&page.text(), "9.1.12 running");
     assert_has(&page.body, "href=\"https://10.0.0.1:8006/\"");
     setup.edit("n1", |host| host["status"]["conditions"] = json!([]));
     let page = setup.ui.get(STATUS).body;
@@ -293,4 +293,38 @@ fn only_a_second_cluster_brings_the_breadcrumb() {
     other["metadata"]["name"] = json!("test");
     setup.objects.lock().unwrap().push(other);
     assert_has(&setup.ui.get(STATUS).body, "Breadcrumb");
+}
+
+#[test]
+fn a_dead_node_is_in_one_list_and_one_row_and_leaves_the_links_connected() {
+    let setup = Setup::new(fixture::objects(4, 2));
+    setup.edit("prod", |cluster| {
+        cluster["status"]["nodes"][3]["online"] = json!(false);
+        cluster["status"]["warnings"] = json!(["a warning"]);
+        cluster["status"]["problems"] = json!([
+            {"code": "NodeOffline", "severity": "Warning", "node": "n4", "headline": "n4 is offline"},
+            {"code": "NoMargin", "severity": "Risk", "headline": "It has 4 votes"}]);
+    });
+    setup.edit("n4", |host| host["status"]["conditions"] = json!([]));
+    let faults = json!([{"link": 0, "nodeId": 4}, {"link": 1, "nodeId": 4}]);
+    for name in ["n1", "n2", "n3"] {
+        setup.edit(name, |host| host["status"]["linkFaults"] = faults.clone());
+    }
+    let page = setup.ui.get(STATUS);
+    let list = page.body.split("id=\"news\"").nth(1).unwrap().split("</section>").next().unwrap();
+    for news in ["n4 is offline", "A warning", "It has 4 votes"] {
+        assert_has(list, news);
+    }
+    assert_eq!(page.body.matches("<tr id=\"node/").count(), 4);
+    assert_has(&page.text(), "Link 1 10.1.0.0/24 Connected");
+}
+
+#[test]
+fn a_guest_is_found_by_its_name_or_its_id() {
+    let setup = with_guests();
+    let found = |search| {
+        let page = setup.ui.get(&format!("guests?cluster=pve/prod&search={search}"));
+        page.text().matches("(web-").count()
+    };
+    assert_eq!(["", "102", "WEB-101", "mail"].map(found), [4, 1, 1, 0]);
 }

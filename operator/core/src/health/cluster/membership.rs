@@ -157,7 +157,7 @@ fn absent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
 
 /// The step that removes a node that has failed permanently, in a cluster that has quorum.
 fn give_up(cluster: &Cluster<'_>, member: Member<'_>) -> Step {
-    let if_gone = ". If it is gone for good: ";
+    let if_gone = ". If it is gone permanently: ";
     if cluster.scope.cluster.is_some() {
         let declare = format!("host dead {} --because \"...\"", member.host_name());
         Step::new(if_gone, cluster.plugin(&declare))

@@ -1,11 +1,13 @@
 //! Weak points of a cluster that works. `conf lint` covers single lines of the file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::renames::is_directory_in_use;
 use super::view::{Cluster, Member};
 use crate::conf::stall::{ADVISED_STALL_MILLIS, URGENT_STALL_MILLIS};
 use crate::conf::{Config, Node};
+use crate::health::other_traffic::{self, Load};
+use crate::ids::LinkNumber;
 use crate::pve::history::guest::advice;
 use crate::reason::STEP;
 use crate::reason::code::{Code, Severity};
@@ -23,6 +25,7 @@ pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
         qnetd_on_member(cluster),
     ];
     let mut found: Vec<Problem> = single.into_iter().flatten().collect();
+    found.extend(shared_interfaces(cluster));
     found.extend(versions(cluster));
     found.extend(leftover_directories(cluster));
     found
@@ -50,6 +53,31 @@ fn links(cluster: &Cluster<'_>, config: &Config) -> Option<Problem> {
         format!("add a second link on another network: {STEP}"),
         [cluster.plugin("link add NETWORK")],
     ))
+}
+
+fn shared_interfaces(cluster: &Cluster<'_>) -> Vec<Problem> {
+    let mut by_link: BTreeMap<LinkNumber, (BTreeSet<Load>, BTreeSet<&str>)> = BTreeMap::new();
+    for (member, view) in cluster.running() {
+        for (link, address) in &member.node.addresses {
+            for load in other_traffic::beside(view, address, &BTreeMap::new()) {
+                let (loads, nodes) = by_link.entry(*link).or_default();
+                loads.insert(load);
+                nodes.insert(member.name());
+            }
+        }
+    }
+    let mut problems = Vec::new();
+    for (link, (loads, nodes)) in by_link {
+        let headline = format!("Link {link} shares its interface with {}", listed(loads));
+        let problem = Problem::new(Code::SharedInterface, Subject::default().on(link), headline)
+            .because(format!("Heavy traffic there delays corosync on {}.", listed(nodes)))
+            .then_use(
+                format!("give the link an interface of its own: {STEP}"),
+                [cluster.plugin(&format!("link move {link} NETWORK"))],
+            );
+        problems.push(problem);
+    }
+    problems
 }
 
 fn total_votes(config: &Config) -> u32 {

@@ -31,7 +31,7 @@ pub(super) fn advise_without_quorum(cluster: &Cluster<'_>, found: &mut [Problem]
         first.add_steps(Step::fill(&template, [force]));
     }
     let gone = if missing.len() > 1 { format!("{names} are all") } else { "it is".to_owned() };
-    let if_gone = format!(". If {gone} gone for good: ");
+    let if_gone = format!(". If {gone} gone permanently: ");
     let give_up = match &cluster.scope.cluster {
         Some(name) => Step::new(if_gone, recover(cluster, name)),
         None if is_safe => {

@@ -1,6 +1,7 @@
 //! Plans the hosts' addresses. New ones come before every other change, which may need them. A
 //! management address is used and its predecessor removed after all others, each in a change of its own.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
@@ -11,11 +12,13 @@ use crate::kinds::common::plan::baseline::{Member, away_nodes, host_list, presen
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::host_stage::{add_stage, allowing, on_all_members};
+use crate::net::host_files::EditRefusal;
 use crate::pve::datacenter::Traffic;
 use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Cure, Field, Means, Obstacle, Remark, STEP};
 use crate::situation::Situation;
 use crate::situation::host_setup::{HostSetup, Network, is_usable, with_host_part};
+use crate::situation::problem;
 
 /// Each stage carries corosync.conf, and all must fit into one Kubernetes object.
 const MOST_HOSTS: usize = 16;
@@ -44,12 +47,42 @@ pub(crate) fn add(context: PlanContext<'_>) -> Planned {
     for network in &setup.networks {
         let all: Result<Vec<_>, _> =
             hosts(context).map(|it| in_network(context, network, it)).collect();
-        if let Some(plan) = add_all(context, &all?, network.mtu)? {
+        let all = all?;
+        refuse_unusable_interfaces(context.situation, &all)?;
+        if let Some(plan) = add_all(context, &all, network.mtu)? {
             return Ok(Some(plan));
         }
     }
     let all: Result<Vec<_>, _> = hosts(context).map(|it| in_management(setup, it)).collect();
     add_all(context, &all?.into_iter().flatten().collect::<Vec<_>>(), None)
+}
+
+/// The hosts would find this in the change's first stage, and roll it back.
+fn refuse_unusable_interfaces(
+    situation: Situation<'_>,
+    all: &[Wanted<'_>],
+) -> Result<(), Obstacle> {
+    let mut nodes_by_fault: BTreeMap<String, Vec<&NodeName>> = BTreeMap::new();
+    for Wanted { member, interface, .. } in all.iter().filter(|it| it.is_due) {
+        let reported = situation.health.get(&member.node.host).map(|it| &it.interfaces);
+        let Some(reported) = reported.filter(|it| !it.is_empty()) else { continue };
+        let fault = match reported.get(interface) {
+            Some(None) => continue,
+            Some(Some(master)) => {
+                EditRefusal::IsPort(interface.clone(), master.clone()).to_string()
+            }
+            None => {
+                let usable = reported.iter().filter(|(_, master)| master.is_none());
+                let usable = problem::listed(usable.map(|(name, _)| name));
+                format!("there is no interface {interface}; choose among {usable}")
+            }
+        };
+        nodes_by_fault.entry(fault).or_default().push(&member.node.name);
+    }
+    let obstacles = nodes_by_fault.into_iter().map(|(fault, nodes)| {
+        Obstacle::new(Cause::InterfaceUnusable, format!("{}: {fault}", problem::listed(nodes)))
+    });
+    obstacles.reduce(Obstacle::along_with).map_or(Ok(()), Err)
 }
 
 fn name_address(setup: &HostSetup, Member { node, view }: Member<'_>) -> Result<IpNet, Obstacle> {

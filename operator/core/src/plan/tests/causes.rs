@@ -34,6 +34,7 @@ pub(crate) const STATES: &[(Cause, State)] = &[
     // Only the last change of the move meets this obstacle.
     (Cause::AddressInUse, || moving(|case| case.world.desired.links[0].network = None)),
     (Cause::InterfaceInUse, || propose(Case::raising_the_mtu().situation()).obstacle),
+    (Cause::InterfaceUnusable, || Case::obstacle_on_interface("eth9")),
     (Cause::SearchRunning, || proposal(&Case::moving(), |_, _| None).0.obstacle),
     (Cause::HostRefusesEdit, || {
         let refusing = |_, answer| Some(Rehearsal { refusals: vec!["no".to_owned()], ..answer });

@@ -6,13 +6,13 @@ use super::world::{World, host, id, link};
 use crate::change::feature::Feature;
 use crate::change::{Action, HostEdit, Plan, Proposed, Risk, Stage};
 use crate::guard::{Refusal, prove};
-use crate::health::{Code, Scope, find_problems};
+use crate::health::{Code, HostHealth, Scope, find_problems};
 use crate::net::host_files::Settings;
 use crate::plan::{later_changes, propose};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
-use crate::reason::{Cause, Cure, Field};
+use crate::reason::{Cause, Cure, Field, Obstacle};
 use crate::rollout::approval::need_of_stages;
 use crate::situation::Situation;
 use crate::situation::desired::HighAvailability;
@@ -77,6 +77,19 @@ impl Case {
             addresses,
         });
         case
+    }
+
+    /// What stops addresses on this interface. n1 and n2 report theirs, and n3 has an older agent.
+    pub(super) fn obstacle_on_interface(name: &str) -> Option<Obstacle> {
+        let mut case = Self::raising_the_mtu();
+        let network = &mut case.setup.networks[0];
+        network.network = "10.7.0.0/24".parse().unwrap();
+        name.clone_into(&mut network.interface);
+        let interfaces = [("eno1", Some("vmbr0".to_owned())), ("eno2", None), ("vmbr0", None)];
+        let interfaces = interfaces.map(|(name, master)| (name.to_owned(), master)).into();
+        let reported = HostHealth { interfaces, ..HostHealth::default() };
+        let health = &[1, 2].map(|number| (host(number), reported.clone())).into();
+        propose(Situation { health, ..case.situation() }).obstacle
     }
 
     /// corosync.conf has the new name, and the host has the old one.
@@ -360,4 +373,13 @@ fn a_refused_move_carries_its_cure() {
         cures_after(|case| _ = case.setup.settings.remove(&host(2))),
         [Cure::run_on([&host(2)], "pvecm-agent host-edits allow")]
     );
+}
+
+#[test]
+fn an_interface_that_cannot_get_an_address_is_refused_in_the_plan() {
+    let message = |name| Case::obstacle_on_interface(name).map(|obstacle| obstacle.message);
+    let missing = "n1 and n2: there is no interface eth9; choose among eno2 and vmbr0";
+    assert_eq!(message("eth9").unwrap(), missing);
+    assert!(message("eno1").unwrap().starts_with("n1 and n2: eno1 is a port of vmbr0"));
+    assert_eq!(message("eno2"), None);
 }

@@ -88,7 +88,9 @@ pub fn finding_for_reader(program: Program, finding: &str) -> String {
 pub fn without_namespace(namespace: &str, text: &str) -> String {
     let flag = format!(" -n {namespace}");
     let mut parts: Vec<String> = text.split('`').map(str::to_owned).collect();
-    for command in parts.iter_mut().skip(1).filter(|it| it.starts_with(Program::Plugin.name())) {
+    let is_ours =
+        |part: &str| [Program::Plugin, Program::Front].iter().any(|it| part.starts_with(it.name()));
+    for command in parts.iter_mut().skip(1).filter(|part| is_ours(part)) {
         *command = command.replace(&format!("{flag} "), " ");
         command.truncate(command.strip_suffix(&flag).unwrap_or(command).len());
     }

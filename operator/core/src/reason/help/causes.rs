@@ -34,6 +34,13 @@ pages! { Cause, Released:
         act: "Keep the MTU. Or remove the link from the spec, change the MTU, and add the link \
             again."
     }
+    InterfaceUnusable {
+        means: "A node is to get an address on an interface that it does not have, or on a port of \
+            a bridge or a bond.",
+        prevents: "The node would refuse the address, and the change would be rolled back.",
+        act: "Name one of the interfaces that the message lists. If a node has another name for the \
+            interface, give it its address in that network yourself."
+    }
     NameInUse {
         means: "A node is to be renamed, and something that the rename cannot change uses its \
             name.",

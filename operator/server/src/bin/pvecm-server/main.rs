@@ -24,7 +24,7 @@ use clap::Parser as _;
 
 fn main() -> ExitCode {
     cli::Cli::parse().run().unwrap_or_else(|error| {
-        eprintln!("pvecm-server: {error:#}");
+        eprintln!("error: {error:#}");
         ExitCode::from(2)
     })
 }

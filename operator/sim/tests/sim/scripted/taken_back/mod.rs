@@ -252,9 +252,7 @@ fn a_risky_revert_waits_for_approval_and_says_what_it_restores() {
         assert!(summary.contains("WaitingForApproval"), "{summary}");
         repository.assert_hosts(&active, "before the approval");
         let remarks = repository.cluster()["status"]["plan"]["waiting"].to_string();
-        assert!(
-            remarks.contains("`spec.totem.linkMode` has left the spec, and returns to Passive")
-        );
+        assert!(remarks.contains("`spec.totem.linkMode` was removed, and returns to Passive"));
     });
 }
 
