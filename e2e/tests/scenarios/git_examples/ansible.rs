@@ -65,8 +65,8 @@ fn log_in_as(lab: &Lab, role: &str) -> Result<()> {
     let token = kubectl(lab, &["create", "token", &name])?;
     let file = lab.control_plane()?.write_kubeconfig(&name, token.trim())?;
     let flag = format!("--kubeconfig={}", file.display());
-    let flat = kubectl(lab, &["config", "view", "--raw", "--flatten", &flag])?;
-    lab.host("w1")?.write_file("/root/.kube/config", flat.as_bytes(), 0o600)?;
+    let kubeconfig = kubectl(lab, &["config", "view", "--raw", "--flatten", &flag])?;
+    lab.host("w1")?.write_file("/root/.kube/config", kubeconfig.as_bytes(), 0o600)?;
     wait_for(lab, "w1", "kubectl auth can-i create pvehosts")
 }
 

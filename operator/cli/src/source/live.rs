@@ -169,7 +169,9 @@ pub async fn snapshot(
     namespace: &str,
     name: &str,
 ) -> anyhow::Result<ClusterSnapshot> {
-    snapshot_of(client, namespace, cluster(client, namespace, name).await?).await
+    let cluster = cluster(client, namespace, name).await?;
+    // The future holds several large objects, and many commands await it.
+    Box::pin(snapshot_of(client, namespace, cluster)).await
 }
 
 /// Reads the hosts and changes for a cluster object, which may differ from the stored one.

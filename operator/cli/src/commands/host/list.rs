@@ -286,7 +286,7 @@ n3     Member   -         True        ?        ?        the PveHost is invalid: 
             "running": {"configVersion": 7}, "files": {"pmxcfs": file(7), "disk": file(6)},
         });
         let off = json!({"kind": "Away", "because": "new board"});
-        let hosts = [
+        let hosts = vec![
             host("n1", &json!({}), &well),
             host("n2", &json!({}), &stale),
             host("n3", &json!({"absence": off}), &Value::Null),
