@@ -34,16 +34,16 @@ impl Outputs {
     async fn expect(&mut self, name: &str, server: &Shared, expected: Verdicts) -> PveCluster {
         // The hosts' claims, and then a change.
         for _ in 0..3 {
-            pass(server).await;
+            Box::pin(pass(server)).await;
         }
         let context = operator(server, false);
-        reconciled_by(server, context.clone()).await;
+        Box::pin(reconciled_by(server, context.clone())).await;
         tokio::time::advance(Duration::from_mins(3)).await;
         for host in ["n1", "n2", "n3"].map(|name| HostKey::new("pve", name)) {
             context.beats.forget(&host);
             context.beats.saw(&host, &lease(), false);
         }
-        let status = reconciled_by(server, context.clone()).await;
+        let status = Box::pin(reconciled_by(server, context.clone())).await;
         let cluster: Value = object(server, "pveclusters/prod").unwrap();
         let (argo_health, message) = argo_cd(&cluster);
         let healthy = condition(&status, "Healthy").0;
