@@ -36,8 +36,9 @@ if mayBeDown and is("Quorate") and reason("Stalled") ~= "InvalidSpec" then
   return {status = "Suspended", message = maintenance.node .. " is in maintenance"}
 end
 
--- A commit may list a host before it is enrolled. A member without an agent is a problem, above.
-if reason("Stalled") == "HostNotEnrolled" then
+-- Argo CD applies a commit's PveCluster before its PveHosts, and the host is enrolled later still.
+-- A member without an agent is a problem, above.
+if reason("Stalled") == "HostMissing" or reason("Stalled") == "HostNotEnrolled" then
   return health("Progressing", "Stalled")
 end
 if is("Stalled") then

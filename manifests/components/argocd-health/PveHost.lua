@@ -8,11 +8,12 @@ if absence ~= nil then
   return {status = "Suspended", message = absence.kind .. ": " .. absence.because}
 end
 local connected, ready = conditions.Connected, conditions.Ready
-if connected ~= nil and connected.status ~= "True" and ready ~= nil then
-  return {status = "Degraded", message = connected.message}
-end
-if connected == nil or ready == nil then
+-- A new agent may write its status before the operator has seen its first heartbeat.
+if connected == nil or connected.reason == "NeverSeen" or ready == nil then
   return {status = "Progressing", message = "the agent has not reported yet; enrol the host"}
+end
+if connected.status ~= "True" then
+  return {status = "Degraded", message = connected.message}
 end
 if ready.status ~= "True" then
   -- A stage may restart pmxcfs or corosync. A host that joins has no quorum until it has met the others.

@@ -57,8 +57,9 @@ configs:
         return {status = "Suspended", message = maintenance.node .. " is in maintenance"}
       end
 
-      -- A commit may list a host before it is enrolled. A member without an agent is a problem, above.
-      if reason("Stalled") == "HostNotEnrolled" then
+      -- Argo CD applies a commit's PveCluster before its PveHosts, and the host is enrolled later still.
+      -- A member without an agent is a problem, above.
+      if reason("Stalled") == "HostMissing" or reason("Stalled") == "HostNotEnrolled" then
         return health("Progressing", "Stalled")
       end
       if is("Stalled") then
@@ -94,11 +95,12 @@ configs:
         return {status = "Suspended", message = absence.kind .. ": " .. absence.because}
       end
       local connected, ready = conditions.Connected, conditions.Ready
-      if connected ~= nil and connected.status ~= "True" and ready ~= nil then
-        return {status = "Degraded", message = connected.message}
-      end
-      if connected == nil or ready == nil then
+      -- A new agent may write its status before the operator has seen its first heartbeat.
+      if connected == nil or connected.reason == "NeverSeen" or ready == nil then
         return {status = "Progressing", message = "the agent has not reported yet; enrol the host"}
+      end
+      if connected.status ~= "True" then
+        return {status = "Degraded", message = connected.message}
       end
       if ready.status ~= "True" then
         -- A stage may restart pmxcfs or corosync. A host that joins has no quorum until it has met the others.

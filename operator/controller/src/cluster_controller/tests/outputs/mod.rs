@@ -216,6 +216,10 @@ async fn a_host_that_waits_for_its_enrolment_or_joins_is_not_degraded_in_argo_cd
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["spec"]["nodes"].as_array_mut().unwrap().push(json!({"name": "n4"}));
     });
+    let status = reconciled_by(&server, operator(&server, false)).await;
+    assert_eq!(condition(&status, "Stalled").1, "HostMissing");
+    assert_eq!(argo_cd(&object(&server, "pveclusters/prod").unwrap()).0, "Progressing");
+
     let mut new = host("n4");
     new["status"] = json!({});
     server.lock().unwrap().put("pvehosts", new.clone());
@@ -232,6 +236,7 @@ async fn a_host_that_waits_for_its_enrolment_or_joins_is_not_degraded_in_argo_cd
     let ready = state("Ready", "True", "AsWanted");
     for (conditions, expected) in [
         (json!([state("Connected", "False", "NeverSeen")]), "Progressing"),
+        (json!([state("Connected", "False", "NeverSeen"), ready]), "Progressing"),
         (
             json!([connected, read_only, state("Applied", "False", "ChangeInProgress")]),
             "Progressing",
