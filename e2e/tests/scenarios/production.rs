@@ -4,6 +4,7 @@
 
 mod commands;
 mod front;
+mod page;
 mod site;
 mod step;
 
@@ -17,6 +18,7 @@ pub use self::site::ROUTER;
 use self::step::Step;
 use crate::ssh::workstation::expect_on;
 use crate::support::faults;
+use crate::wording;
 
 /// Names the step to begin with. The lab then stays up, and the next run continues in it.
 const FROM_STEP: &str = "PVECM_FROM_STEP";
@@ -44,6 +46,15 @@ fn pvecmctl_works_on_a_node_without_the_server() -> Result<()> {
     let lab = site::build(Options { level: Level::Hosts, ..site::options("prod-ctl", &[]) })?;
     run_in(&lab, &Step::all()?[..1])?;
     front::run(&lab)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn every_button_leaves_a_working_cluster() -> Result<()> {
+    let mut steps = Step::all()?;
+    steps.retain(|step| SET_UP.contains(&step.name.as_str()));
+    steps.extend(Step::of_file(page::STEPS)?);
+    run(Options { level: Level::Hosts, ..site::options("prod-page", &[]) }, &steps)
 }
 
 #[test]
@@ -108,13 +119,14 @@ fn run(options: Options, steps: &[Step]) -> Result<()> {
 }
 
 fn run_in(lab: &Lab, steps: &[Step]) -> Result<()> {
+    let mut printed = Vec::new();
     for step in steps {
         let began = Instant::now();
-        if let Err(error) = step.run(lab) {
+        if let Err(error) = step.run(lab, &mut printed) {
             site::print_state(lab);
             return Err(error).with_context(|| format!("in the step `{}`", step.name));
         }
         println!("the step `{}` took {:.0?}", step.name, began.elapsed());
     }
-    Ok(())
+    wording::check_all(&printed)
 }

@@ -1,6 +1,6 @@
 //! `kubectl pvecm ui` in headless Chromium. The plugin's own tests cover access and escaping.
 
-mod browser;
+pub mod browser;
 mod problems;
 mod screenshots;
 mod service;

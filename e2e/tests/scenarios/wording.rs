@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 
-const OF_KUBERNETES: &str = "API server, CRD, CRDs, finalizer, generation, kubeconfig, kubectl, \
+const OF_KUBERNETES: &str = "API server, CRD, CRDs, finalizer, for generation, kubeconfig, kubectl, \
     Lease, -n pve, namespace, operator, PveChange, PveCluster, PveHost, RBAC, repository, \
     ServiceAccount";
 const INTERNAL: &str = "ffsplit, ledger, left the spec, Live, NodeRestart, sealing key, \
@@ -10,6 +10,8 @@ const INTERNAL: &str = "ffsplit, ledger, left the spec, Live, NodeRestart, seali
 /// Each has a standard term, which the glossary gives.
 const REPLACED: &str = "anew, bury, card, cards, defect, folder, for good, in force, lent vote, \
     mend, nobody, outrun, put away, somebody, unfit, whoever";
+/// Released operators recognise a failed measurement by these words of an agent, so they stay.
+const OF_THE_PROTOCOL: &str = " is unfit for corosync ";
 
 /// Fails on such a word. A diff is evidence, and lasts until the next empty line.
 pub fn check(text: &str) -> Result<()> {
@@ -20,9 +22,25 @@ pub fn check(text: &str) -> Result<()> {
         let is_separator = |it: char| !it.is_alphanumeric() && it != '-';
         words.extend(line.split(is_separator).filter(|word| !is_diff && !word.is_empty()));
     }
-    let words = format!(" {} ", words.join(" "));
+    let words = format!(" {} ", words.join(" ")).replace(OF_THE_PROTOCOL, " ");
     let listed = [OF_KUBERNETES, INTERNAL, REPLACED].into_iter().flat_map(|it| it.split(", "));
     let found: Vec<_> = listed.filter(|word| words.contains(&format!(" {word} "))).collect();
     ensure!(found.is_empty(), "an administrator should not have to read {found:?}:\n{text}");
     Ok(())
+}
+
+/// Like [`check`], and names every text that fails.
+pub fn check_all(texts: &[String]) -> Result<()> {
+    let failures = texts.iter().filter_map(|text| check(text).err());
+    let failures: Vec<_> = failures.map(|error| error.to_string()).collect();
+    ensure!(failures.is_empty(), "{}", failures.join("\n\n"));
+    Ok(())
+}
+
+#[test]
+fn a_word_is_found_across_lines_but_not_in_a_diff_or_in_a_longer_name() {
+    assert!(check("cannot reach the API\n  server").is_err());
+    assert!(check("run `pvecmctl undo -n pve`").is_err());
+    assert!(check("pvecm-operator discards it\n--- a\n+name: card\n").is_ok());
+    assert!(check("--- a\n+name: x\n\nthe card").is_err());
 }

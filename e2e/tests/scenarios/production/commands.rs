@@ -7,9 +7,8 @@ use pvecm_e2e::{binaries, command};
 
 use super::step::Step;
 
-/// The commands that change neither a cluster nor its spec. `ui` can only approve. The other buttons
-/// belong to the server's page, and the scenarios `ui::service` press them.
-const CHANGE_NOTHING: [&str; 17] = [
+/// The commands that change neither a cluster nor its spec.
+const CHANGE_NOTHING: [&str; 16] = [
     "check",
     "completion",
     "conf",
@@ -24,20 +23,21 @@ const CHANGE_NOTHING: [&str; 17] = [
     "plan",
     "report",
     "status",
-    "ui",
     "version",
     "whatif",
 ];
 
 /// It needs a cluster that is lost. `outside_copy::cluster` runs it beside HA, a QDevice and the firewall.
 const REBUILD: &str = "rebuild";
+/// It serves the page. `page.yaml` has a step for each button, and a test of the plugin checks that.
+const PAGE: &str = "ui";
 
 #[test]
 fn each_command_that_changes_a_cluster_has_a_step() -> Result<()> {
     let steps = Step::all()?;
     let lines: Vec<&str> = steps.iter().flat_map(Step::command_lines).collect();
     let mut missing = commands_below("")?;
-    for exempt in CHANGE_NOTHING.into_iter().chain([REBUILD]) {
+    for exempt in CHANGE_NOTHING.into_iter().chain([REBUILD, PAGE]) {
         let before = missing.len();
         missing.retain(|command| !begins_with(command, exempt));
         ensure!(missing.len() < before, "the plugin has no command `{exempt}`");

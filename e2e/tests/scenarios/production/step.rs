@@ -9,11 +9,12 @@ use pvecm_e2e::operator::repository;
 use pvecm_e2e::{Lab, ha, judge, wait_until};
 use serde::Deserialize;
 
+use super::page::Press;
 use super::site;
+use crate::health;
 use crate::qdevice::kept_quorum;
 use crate::ssh::workstation::{expect_of_pvecmctl, pvecm_on};
 use crate::support::{condition, faults, judge, kubectl, now_ms, wait_for};
-use crate::wording;
 
 /// The time for everything that one command starts.
 const DEADLINE: Duration = Duration::from_mins(8);
@@ -22,7 +23,7 @@ const DEADLINE: Duration = Duration::from_mins(8);
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Step {
     pub name: String,
-    /// Whether the short form has this step. Its output must then have no word of [`wording`].
+    /// Whether the short form has this step.
     #[serde(default)]
     pub short: bool,
     #[serde(rename = "do")]
@@ -55,6 +56,8 @@ enum Action {
         #[serde(default)]
         reboots: Vec<String>,
     },
+    /// Uses a button of the server's page.
+    Page(Press),
     /// Approves each change that waits, until the reason or message of `Ready` has this text.
     Approve {
         approve_until: String,
@@ -78,6 +81,13 @@ enum Action {
     },
     Boot {
         boot: String,
+    },
+    /// Like `Crash`, and the kernel's network devices of the host answer no more either.
+    Unplug {
+        unplug: String,
+    },
+    PlugIn {
+        plug_in: String,
     },
     /// Runs the plugin until it has rebooted the desk, which is the last of these hosts.
     Start {
@@ -116,10 +126,11 @@ impl Step {
         lines
     }
 
-    pub fn run(&self, lab: &Lab) -> Result<()> {
+    /// Adds the output of `pvecmctl` and the text of the page to `printed`.
+    pub fn run(&self, lab: &Lab, printed: &mut Vec<String>) -> Result<()> {
         let began = now_ms();
         let earlier_alarms = self.quiet.then(|| alarms(lab)).transpose()?;
-        self.actions.iter().try_for_each(|action| action.run(lab, self.short))?;
+        self.actions.iter().try_for_each(|action| action.run(lab, printed))?;
         judge(lab, &self.members.iter().map(String::as_str).collect::<Vec<_>>())?;
         self.standalone.iter().try_for_each(|name| judge(lab, &[name]))?;
         let steady = self.members.iter().filter(|name| !self.interrupts.contains(name));
@@ -141,16 +152,17 @@ fn alarms(lab: &Lab) -> Result<BTreeSet<String>> {
 }
 
 impl Action {
-    fn run(&self, lab: &Lab, checks_words: bool) -> Result<()> {
+    fn run(&self, lab: &Lab, printed: &mut Vec<String>) -> Result<()> {
         let host = |name: &str| if name == "desk" { site::desk(lab) } else { lab.host(name) };
         match self {
             Self::Plugin { run, exit, says, reboots } => {
                 let says: Vec<&str> = says.iter().map(String::as_str).collect();
                 with_reboots(lab, reboots, || {
-                    let output = expect_of_pvecmctl(&site::desk(lab)?, run, *exit, &says)?;
-                    if checks_words { wording::check(&output) } else { Ok(()) }
+                    printed.push(expect_of_pvecmctl(&site::desk(lab)?, run, *exit, &says)?);
+                    Ok(())
                 })
             }
+            Self::Page(press) => press.run(lab, printed),
             Self::Approve { approve_until } => approve_all(lab, approve_until),
             Self::Kubectl { kubectl: line } => {
                 kubectl(lab, &line.split(' ').collect::<Vec<_>>()).map(drop)
@@ -164,6 +176,8 @@ impl Action {
                 .try_for_each(|name| judge::remember_guests(lab.state(), &lab.host(name)?)),
             Self::Crash { crash } => crash.iter().try_for_each(|name| lab.host(name)?.crash()),
             Self::Boot { boot } => lab.host(boot)?.boot(),
+            Self::Unplug { unplug } => health::crash(lab, unplug),
+            Self::PlugIn { plug_in } => health::boot(lab, plug_in),
             Self::Start { start, reboots } => {
                 host("desk")?.sh(&format!("systemd-run --uid=root kubectl-pvecm {start}"))?;
                 boot_after_shutdown(lab, reboots, || false)

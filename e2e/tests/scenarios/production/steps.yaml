@@ -279,7 +279,7 @@
   - {on: [n3], sh: systemctl --no-block reboot}
   - {run: maintenance end, reboots: [n3]}
 
-# As in every short step, the output is checked for the words of wording.rs.
+# Like all other output, this is checked for the words of wording.rs.
 - name: read
   short: true
   do:

@@ -219,6 +219,20 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_production_scenario_presses_every_button() {
+        let files =
+            pvecm_compat::advice::files(&["e2e/tests/scenarios/production/page.yaml"], "yaml");
+        let (_, steps) = &files[0];
+        let pressed =
+            |line: &str| Some(line.split_once("press: ")?.1.split([',', '}']).next()?.to_owned());
+        let pressed: Vec<_> = steps.lines().filter_map(pressed).collect();
+        let kinds = Kind::ALL.map(|kind| format!("{kind:?}"));
+        for button in kinds.into_iter().chain(["Approve".to_owned()]) {
+            assert!(pressed.contains(&button), "page.yaml has no step that presses {button}");
+        }
+    }
+
+    #[test]
     fn every_button_has_an_address_and_a_command_that_parses() {
         for kind in Kind::ALL {
             let values =
