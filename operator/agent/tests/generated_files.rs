@@ -8,7 +8,7 @@ use clap::CommandFactory as _;
 use clap_complete::Shell;
 use clap_mangen::Man;
 use pvecm_agent::commands::cli::Cli;
-use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed};
+use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed, assert_short_help};
 
 /// Compares the file with `generated`, or rewrites it if `UPDATE_GUIDE` is set.
 fn keep(path: &Path, generated: &[u8]) {
@@ -43,6 +43,7 @@ fn man_pages_match_the_command_line() {
 fn pvecmctl_has_the_agents_commands_and_runs_their_advice() {
     // Only units run the first two. The plugin has `notify` too, and goes first.
     assert_listed(Target::Agent, &Cli::command(), &["run", "gate", "notify"]);
+    assert_short_help(&Cli::command(), &["run", "gate"]);
     assert!(assert_advice_runs(Target::Agent, &Cli::command()) > 20);
 }
 

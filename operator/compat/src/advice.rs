@@ -161,6 +161,25 @@ pub fn assert_listed(target: Target, program: &Command, left_out: &[&str]) {
     }
 }
 
+/// Asserts that the help of each command has an example, and fits a console of 80 columns and 24
+/// lines. [`assert_advice_runs`] parses the examples.
+#[track_caller]
+pub fn assert_short_help(program: &Command, left_out: &[&str]) {
+    for command in program.get_subcommands() {
+        if command.is_hide_set() || left_out.contains(&command.get_name()) {
+            continue;
+        }
+        if command.has_subcommands() {
+            assert_short_help(command, &[]);
+            continue;
+        }
+        let mut asked = command.clone().term_width(80);
+        let error = asked.try_get_matches_from_mut(["pvecmctl", "--help"]).err();
+        let help = error.map(|it| it.to_string()).unwrap_or_default();
+        assert!(help.lines().count() <= 24 && help.contains("\nExample: pvecmctl "), "{help}");
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -20,7 +20,7 @@ use crate::location::Server;
 /// This variable is set on the server's node.
 const IS_FORWARDED: &str = "PVECMCTL_FORWARDED";
 /// The user's variables that the commands read.
-const VARIABLES: [&str; 4] = ["NO_COLOR", "CLICOLOR_FORCE", "VISUAL", "EDITOR"];
+const VARIABLES: [&str; 5] = ["NO_COLOR", "CLICOLOR_FORCE", "COLUMNS", "VISUAL", "EDITOR"];
 /// The exit code of ssh for its own errors. None of our commands has it.
 const SSH_FAILED: u8 = 255;
 const SSH_OPTIONS: [&str; 7] = [

@@ -60,7 +60,7 @@ fn a_mistake_is_refused_or_rolled_back_with_its_cause() -> Result<()> {
     approve(&lab)?;
     let cause = wait_stalled(&lab, "RolledBack")?;
     ensure!(
-        cause.contains("n1: the API server at 10.49.0.254:6443 does not answer after the edit"),
+        cause.contains("n1: the server at 10.49.0.254:6443 does not answer after the edit"),
         "{cause}"
     );
     ensure!(lab.host("n1")?.sh("ip address | grep -q 10.49.0.1/; cat /etc/network/interfaces /etc/network/interfaces.d/pvecm")? == before);

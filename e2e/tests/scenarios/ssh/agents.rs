@@ -48,7 +48,7 @@ fn enrols(lab: &Lab) -> Result<()> {
     ensure!(account()?["metadata"]["uid"] != before["metadata"]["uid"], "no token was revoked");
 
     lab.host("n3")?.run(&["hostname", "n1"])?;
-    expect(lab, &format!("{ENROL} --ssh n3"), 1, &["the PveHost n1 belongs to another machine"])?;
+    expect(lab, &format!("{ENROL} --ssh n3"), 1, &["the name n1 belongs to another machine"])?;
     lab.host("n3")?.run(&["hostname", "n3"]).map(drop)
 }
 

@@ -49,7 +49,7 @@ fn each_problem_is_listed_with_a_repair_that_works() -> Result<()> {
 
     repair(&lab, &report)?;
     boot(&lab, "n3")?;
-    adopt_nodes(&lab, &HOSTS, "applying it unedited changes nothing")?;
+    adopt_nodes(&lab, &HOSTS, "as it was when this file was written")?;
     let (_, report) = import(&lab)?;
     ensure!(!problems.iter().any(|problem| report.contains(problem)), "{report}");
     kept_quorum(&lab, &running, began)?;

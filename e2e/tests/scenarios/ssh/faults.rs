@@ -108,7 +108,7 @@ fn wrong_arguments(lab: &Lab) -> Result<()> {
     is_refused(lab, &format!("{ADOPT} localhost"), "w1: failed: it is not in the nodelist")?;
     is_refused(lab, "adopt localhost", "it is not in a cluster")?;
     let closed_port = format!("{ADOPT} --server https://10.49.0.254:1");
-    is_refused(lab, &closed_port, "it cannot connect to the API server")?;
+    is_refused(lab, &closed_port, "it cannot connect to the server")?;
     lab.host("w1")?.sh("head -c 200 pvecm-agent.deb > short.deb")?;
     is_refused(lab, "adopt n1 --package short.deb --yes", "cannot read the package")
 }

@@ -32,7 +32,7 @@ pub enum ConnectivityError {
     File(String),
     /// The API server's name does not resolve.
     #[error(
-        "cannot resolve the API server's name {name}: {why}; fix DNS or /etc/hosts on this host, \
+        "cannot resolve the server's name {name}: {why}; fix DNS or /etc/hosts on this host, \
          or enrol it with `--server` and an IP address"
     )]
     Name {
@@ -43,7 +43,7 @@ pub enum ConnectivityError {
     },
     /// The TCP connection failed.
     #[error(
-        "cannot connect to the API server at {at}: {why}; check that it is up, and check \
+        "cannot connect to the server at {at}: {why}; check that it is up, and check \
          firewalls and routes"
     )]
     Silent {
@@ -69,7 +69,7 @@ pub enum ConnectivityError {
     },
     /// The token was rejected.
     #[error(
-        "the API server does not accept this host's token{}: paste the output of \
+        "the server does not accept this host's token{}: paste the output of \
          `pvecmctl host enrol --renew {host}` on this host",
         token_detail(.end.as_ref())
     )]
@@ -91,10 +91,10 @@ pub enum ConnectivityError {
         why: String,
     },
     /// The PveHost does not exist.
-    #[error("PveHost {0} does not exist; enrol this host again")]
+    #[error("the server does not know the host {0}; enrol this host again")]
     NoHost(String),
     /// Any other error.
-    #[error("unexpected response from the API server at {at}: {why}")]
+    #[error("unexpected response from the server at {at}: {why}")]
     Strange {
         /// Its address.
         at: String,
@@ -267,7 +267,10 @@ mod tests {
         let other = refused(401, "token");
         assert!(other.contains("which was revoked"), "{other}");
         assert!(refused(403, "").contains("may not read PveHost pve/n1: no; run `pvecmctl"));
-        assert!(refused(404, "").contains("PveHost pve/n1 does not exist; enrol this host again"));
+        assert!(
+            refused(404, "")
+                .contains("the server does not know the host pve/n1; enrol this host again")
+        );
         assert!(refused(500, "").contains("unexpected response"));
     }
 
@@ -289,13 +292,13 @@ mod tests {
         let plain = reach(&bootstrap("http://127.0.0.1:1", "")).await.unwrap_err().to_string();
         assert!(plain.contains("not an https URL"), "{plain}");
         let unknown = connect("no such name".to_owned(), 443).await.unwrap_err().to_string();
-        assert!(unknown.contains("cannot resolve the API server's name no such name"), "{unknown}");
+        assert!(unknown.contains("cannot resolve the server's name no such name"), "{unknown}");
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         drop(listener);
         let unreachable = connect("127.0.0.1".to_owned(), port).await.unwrap_err().to_string();
         assert!(
-            unreachable.contains(&format!("connect to the API server at 127.0.0.1:{port}")),
+            unreachable.contains(&format!("connect to the server at 127.0.0.1:{port}")),
             "{unreachable}"
         );
     }

@@ -57,6 +57,7 @@ enum Command {
         bootstrap: PathBuf,
     },
     /// Use this host's bootstrap file: test it, install it and start the agent with it.
+    #[command(after_help = "Example: pvecmctl enrol bootstrap.yaml")]
     Enrol(Enrol),
     /// Allow or refuse edits of this host's addresses, gateway and name.
     #[command(subcommand)]
@@ -71,6 +72,7 @@ enum Command {
     #[command(subcommand)]
     Copy(copy::Command),
     /// Check this host for problems; exits with 1 if a check fails.
+    #[command(after_help = "Example: pvecmctl doctor --verbose")]
     Doctor {
         /// The bootstrap file from enrolment.
         #[arg(long, default_value = BOOTSTRAP_PATH, hide = true)]
@@ -83,6 +85,7 @@ enum Command {
     #[command(subcommand)]
     Notify(notify::Command),
     /// Try port 8006 and root's login at another node, as the agent's trials do.
+    #[command(after_help = "Example: pvecmctl try pve2 192.0.2.2")]
     Try {
         /// The other node.
         node: NodeName,
@@ -92,7 +95,8 @@ enum Command {
         #[arg(long)]
         login: bool,
     },
-    /// Print what the agent sees of this host, as the status of its `PveHost`.
+    /// Print what the agent sees of this host, as YAML.
+    #[command(after_help = "Example: pvecmctl observe --once")]
     Observe {
         /// Observe once and exit.
         #[arg(long, required = true)]

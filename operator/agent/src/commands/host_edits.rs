@@ -15,8 +15,10 @@ const A_YEAR_MS: u64 = 365 * 24 * 3_600_000;
 #[derive(Debug, Clone, Copy, clap::Subcommand)]
 pub enum Command {
     /// Let approved changes edit this host's addresses, gateway and name.
+    #[command(after_help = "Example: pvecmctl host-edits allow")]
     Allow,
     /// Refuse such changes, as a new host does.
+    #[command(after_help = "Example: pvecmctl host-edits deny")]
     Deny,
     /// Make, keep or take back the requested edit.
     #[command(hide = true)]

@@ -8,6 +8,7 @@ use crate::ports::{Host, Notification, Source};
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
     /// Send a test notification from this host.
+    #[command(after_help = "Example: pvecmctl notify test")]
     Test,
 }
 

@@ -208,7 +208,7 @@ fn reaches(
 async fn reaches_servers(host: &Host) -> Result<(), StageError> {
     let witness = Vec::from_iter(qnetd_address(host)?);
     for (what, addresses) in
-        [("the API server", &host.settings.api_server()), ("the witness", &witness)]
+        [("the server", &host.settings.api_server()), ("the witness", &witness)]
     {
         within(host, SERVER_MS, move || async move {
             any_answers(host, addresses).await.map_err(|(at, source)| StageError::CutOff {

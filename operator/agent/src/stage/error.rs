@@ -289,7 +289,7 @@ pub enum StageError {
     #[error("the authkey was replaced just before the stage")]
     AuthkeyReplacedBefore,
     /// The installed key is neither the old nor the new one.
-    #[error("this host's authkey was replaced outside the operator")]
+    #[error("this host's authkey was replaced outside pvecm-operator")]
     AuthkeyReplacedOutside,
     /// The key to install is gone.
     #[error("the saved copy of the authkey is missing or was changed")]

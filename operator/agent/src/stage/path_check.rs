@@ -67,7 +67,7 @@ pub enum PathFault {
     /// The only link is about to stall the ring, so the stage could neither finish nor roll back.
     #[error(
         "link {}, the only one, fails on the way to {peer}: {figures}; add a link under a new \
-         number, and approve the rescue that the operator then plans",
+         number, and approve the rescue that pvecm-operator then plans",
         peer.link
     )]
     OnlyLinkFails {

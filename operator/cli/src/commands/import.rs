@@ -159,9 +159,7 @@ impl Import {
         };
         let mut import = Self::of(name, Some(namespace), &hosts, &adoption)?;
         if is_broken && import.adopted.is_some() {
-            import.report[0] = format!(
-                "PveCluster {name}: the cluster has problems. No change starts without approval."
-            );
+            import.report[0] = format!("{name} has problems. No change starts without approval.");
         }
         if let Some(existing) = &existing {
             let mut stored = existing.spec.clone();

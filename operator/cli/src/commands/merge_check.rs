@@ -111,9 +111,7 @@ async fn old_hosts(client: &Client, namespace: &str, name: &str) -> anyhow::Resu
     }
     let hosts: Api<Decoded<PveHost>> = Api::namespaced(client.clone(), namespace);
     let host = live::get(&hosts, name).await?.with_context(|| {
-        format!(
-            "there is no PveCluster or PveHost {namespace}/{name}; see `kubectl pvecm hosts -A`"
-        )
+        format!("there is no cluster or host {name}; see `kubectl pvecm hosts -n {namespace}`")
     })?;
     Ok(vec![host])
 }
@@ -271,7 +269,7 @@ mod tests {
             let error = ask(&objects, "old").await.unwrap_err().to_string();
             assert!(error.contains(expected), "{error}");
         }
-        for (old, expected) in [("typo", "no PveCluster or PveHost"), ("prod", "both prod")] {
+        for (old, expected) in [("typo", "no cluster or host"), ("prod", "both prod")] {
             assert!(ask(&objects(), old).await.unwrap_err().to_string().contains(expected));
         }
     }

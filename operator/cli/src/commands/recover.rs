@@ -88,7 +88,7 @@ async fn recover(client: &Client, namespace: &str, args: &Args) -> anyhow::Resul
         }
     }
     let report = snapshot.cluster.status.as_ref().and_then(|status| status.plan.as_ref());
-    let why = report.map_or("the operator has not answered", |plan| plan.sentence.as_str());
+    let why = report.map_or("pvecm-operator has not answered", |plan| plan.sentence.as_str());
     refuse!("no recovery was planned: {why}")
 }
 

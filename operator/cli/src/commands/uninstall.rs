@@ -80,9 +80,7 @@ fn obstacle(cluster: &PveCluster) -> Option<String> {
         ));
     }
     if let Some(manager) = foreign_managers(cluster).first() {
-        return Some(format!(
-            "{manager} would create {name} again; remove it from that repository"
-        ));
+        return Some(format!("{manager} would create {name} again; remove it there"));
     }
     let running = cluster.reported()?.change.as_ref().filter(|change| change.stage > 0)?;
     Some(format!(

@@ -57,6 +57,7 @@ fn significant(command: &str) -> Vec<&str> {
         match word {
             "--timeout" => _ = typed.next(),
             "-y" | "--yes" | "--verbose" | "--diff" => {}
+            _ if word.starts_with("--timeout=") => {}
             _ => words.push(word),
         }
     }

@@ -237,7 +237,7 @@ fn leave_to_repository(live: &PveCluster, file: &Object<PveCluster>) -> anyhow::
 fn require_own(cluster: &PveCluster) -> anyhow::Result<()> {
     let managers = foreign_managers(cluster).join(" and ");
     if !managers.is_empty() {
-        refuse!("not applied: {managers} manages the spec; make this edit in its repository");
+        refuse!("not applied: {managers} manages the spec; make this edit there");
     }
     Ok(())
 }

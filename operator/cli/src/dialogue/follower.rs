@@ -98,7 +98,8 @@ impl<'a> Follower<'a> {
             {
                 Ok(Some(state)) => return Ok(Some(state)),
                 Ok(None) => {
-                    let refusal = Refusal(format!("the PveCluster {namespace}/{name} was deleted"));
+                    let refusal =
+                        Refusal(format!("the {} was deleted", terms::cluster(namespace, name)));
                     return Err(refusal).context(Deleted);
                 }
                 Err(error) => self.report_retry(&error)?,

@@ -32,7 +32,7 @@ pub(super) async fn write_spec(
             return Ok(None);
         }
         let written = attempt(target, live, &preview.edited.cluster, earlier.as_deref()).await;
-        written.map(Some).context("cannot apply the PveCluster")
+        written.map(Some).context("cannot store the spec")
     };
     Box::pin(wait::without_conflict(write)).await
 }

@@ -224,6 +224,9 @@ fn of_status(status: &Status) -> String {
         }
         (403, _) => format!("{message}; check --namespace, or ask for the permission"),
         (404, Some("namespaces")) => format!("{message}; create it, or pass another --namespace"),
+        (404, Some("pvehosts")) if !terms::are_technical() => {
+            "it is not enrolled; see `kubectl pvecm hosts`".to_owned()
+        }
         (404, Some(kind)) => format!("{message}; list them with `kubectl get {kind} -A`"),
         (409, _) => format!("{message}; run the command again"),
         (429 | 500.., _) => format!("the {} failed ({message}); try again later", terms::server()),

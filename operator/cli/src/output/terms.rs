@@ -42,6 +42,16 @@ pub fn operator() -> &'static str {
     choose("operator", "server")
 }
 
+/// A cluster, without an article.
+pub fn cluster(namespace: &str, name: &str) -> String {
+    choose(format!("PveCluster {namespace}/{name}"), format!("cluster {name}"))
+}
+
+/// The statement that no change can be planned, and no status be written.
+pub fn no_operator() -> &'static str {
+    choose("no operator is running", "pvecm-operator is not running")
+}
+
 /// A message of ours, with the commands between its backticks as the reader types them.
 pub fn with_readers_commands(message: &str) -> String {
     let message = match DEFAULT_NAMESPACE.get().filter(|_| !are_technical()) {

@@ -12,19 +12,19 @@ pub enum HostError {
     Ssh(#[from] SshError),
     #[error("{}", describe(.0))]
     Api(#[from] anyhow::Error),
-    #[error("its host name cannot be the name of a PveHost: {0}")]
+    #[error("its host name is not usable: {0}")]
     InvalidName(IdError),
     #[error("it has no dpkg; the agent needs Proxmox VE or Debian")]
     NotDebian,
     #[error(
-        "the PveHost {0} belongs to another machine; use another --namespace, or if that machine \
-         is gone, run `kubectl pvecm host replace {0}` for a member and `kubectl delete pvehost \
-         {0}` for any other host"
+        "the name {0} belongs to another machine; if that machine is gone, run `kubectl pvecm host \
+         replace {0}` for a member and `kubectl pvecm host remove {0}` for any other host. For a second \
+         cluster, pass `-n NAME`"
     )]
     NameTaken(HostName),
     #[error(
         "this is the old system disk of {0}, from before the cluster was rebuilt; switch it off, and \
-         install Proxmox VE anew"
+         reinstall Proxmox VE"
     )]
     OldSystemDisk(String),
     #[error("another of the hosts is also called {0}; name each host once")]
@@ -44,10 +44,13 @@ pub enum HostError {
          Witness"
     )]
     NotWitness(HostName),
-    #[error("it is not enrolled in this namespace; check --namespace, or enrol it first")]
+    #[error(
+        "it is not enrolled{}; enrol it first",
+        crate::output::terms::choose(" in this namespace", "")
+    )]
     NotEnrolled,
     #[error(
-        "it cannot connect to the API server at {0}; check the firewall, or pass --server with an \
+        "it cannot connect to the server at {0}; check the firewall, or pass --server with an \
          address that the hosts can reach"
     )]
     ApiUnreachable(String),

@@ -60,7 +60,7 @@ impl Inventory {
         let hosts = live::list(&api, &ListParams::default()).await?;
         let outage = async || anyhow::Ok(liveness::outage_if_known(&client, None).await);
         if wait::until(OPERATOR_TIMEOUT, outage, Option::is_none).await?.is_some() {
-            bail!("no operator is running; `kubectl pvecm check` shows the fix");
+            bail!("{}; `kubectl pvecm check` shows the fix", output::terms::no_operator());
         }
         Ok(Self { client, namespace, hosts })
     }

@@ -86,6 +86,14 @@ pub fn node_name(host: &PveHost) -> String {
     reported.unwrap_or_else(|| host.name_any())
 }
 
+/// The advice for a namespace without hosts.
+pub fn no_host(namespace: &str) -> String {
+    terms::choose(
+        format!("no hosts found in the namespace {namespace}; see `kubectl pvecm hosts -A`"),
+        "no host is enrolled yet; run `kubectl pvecm adopt` on a node".to_owned(),
+    )
+}
+
 /// The advice for a namespace without clusters. Most users have yet to adopt theirs.
 pub fn no_cluster(namespace: &str) -> String {
     if !terms::are_technical() {
@@ -133,9 +141,7 @@ pub async fn cluster(client: &Client, namespace: &str, name: &str) -> anyhow::Re
         Ok([only]) => format!("the only one{place} is {}", only.name_any()),
         _ => terms::choose(FIND_CLUSTERS, "list all with `kubectl pvecm status -A`").to_owned(),
     };
-    let missing =
-        terms::choose(format!("PveCluster {namespace}/{name}"), format!("cluster {name}"));
-    bail!("there is no {missing}; {advice}")
+    bail!("there is no {}; {advice}", terms::cluster(namespace, name))
 }
 
 /// The changes that are labelled with a cluster's name, oldest first. Fails if one is unreadable,

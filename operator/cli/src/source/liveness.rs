@@ -15,7 +15,7 @@ use pvecm_crds::{LEADER_LEASE, PveCluster};
 
 use super::live::{self, ClusterSnapshot};
 use crate::exit::failure::describe;
-use crate::output::{Format, age, note, say};
+use crate::output::{Format, age, note, say, terms};
 
 /// The warning to print first if no operator is running. It gives the age of the status.
 pub async fn outage(
@@ -29,7 +29,7 @@ pub async fn outage(
 /// Like [`outage`], but a failed check is only a note, because the user may lack the permission.
 pub async fn outage_if_known(client: &Client, cluster: Option<&PveCluster>) -> Option<String> {
     outage(client, cluster).await.unwrap_or_else(|error| {
-        note(format!("note: cannot check that an operator is running: {}", describe(&error)));
+        note(format!("note: cannot check that pvecm-operator is running: {}", describe(&error)));
         None
     })
 }
@@ -89,7 +89,8 @@ fn warning(leases: &[Lease], cluster: Option<&PveCluster>, now: Timestamp) -> Op
     let last = leases.iter().filter_map(renewed).max();
     Some(match (last, cluster.and_then(status_written)) {
         (Some(renewed), _) => format!(
-            "no operator is running (status {} old); run `kubectl pvecm check`",
+            "{} (status {} old); run `kubectl pvecm check`",
+            terms::no_operator(),
             ago(renewed)
         ),
         (None, Some(written)) => format!(

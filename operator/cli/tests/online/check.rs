@@ -53,7 +53,7 @@ fn a_ready_status_is_unknown_unless_an_operator_is_known_to_run() {
         (no_lease, "PVECM UNKNOWN - prod: no operator is running"),
         (
             failure(403, "Forbidden", "no"),
-            "PVECM UNKNOWN - cannot check that an operator is running",
+            "PVECM UNKNOWN - cannot check that pvecm-operator is running",
         ),
     ] {
         let objects = with_conditions(("True", "AsWanted"), ("True", "Quorate"));

@@ -35,7 +35,7 @@ impl fmt::Display for Need {
             Self::Manual => f.write_str("`rollout.approval` is Manual"),
             Self::Above(max) => write!(f, "`rollout.maxRisk` is {max:?}"),
             Self::Always => f.write_str("this kind of change never starts automatically"),
-            Self::RemovedManually => f.write_str("the operator did not remove this node"),
+            Self::RemovedManually => f.write_str("pvecm-operator did not remove this node"),
             Self::UnmanagedEdit => {
                 f.write_str("the rejected corosync.conf has edits that the spec may not manage")
             }

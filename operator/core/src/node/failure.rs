@@ -41,7 +41,7 @@ pub enum CheckFailure {
     #[error("the stage does not include this host")]
     NotInStage,
     /// The stage does something other than it declares.
-    #[error("{0}; if this repeats, check who else uses the operator's account")]
+    #[error("{0}; if this repeats, check who else uses pvecm-operator's account")]
     Violation(#[from] Violation),
     /// The stage needs an existing cluster, but its plan starts without one.
     #[error("the stage has no parent configuration")]
@@ -75,7 +75,7 @@ pub enum CheckFailure {
     #[error("{0} was changed after the checks")]
     ChangedAfterChecks(ManagedFile),
     /// A file has contents that the stage did not write.
-    #[error("{0} was changed outside the operator")]
+    #[error("{0} was changed outside pvecm-operator")]
     ChangedOutside(ManagedFile),
     /// A write succeeded without an effect.
     #[error("{0} is unchanged after the write")]

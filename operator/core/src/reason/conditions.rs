@@ -104,39 +104,39 @@ reasons! {
                 yet.",
         act: "If the message says that a stage waits, no timeout applies. Remove the cause that it \
               names, such as a pause, an active HA watchdog or an unfinished upgrade. Or delete \
-              the PveChange, and the operator plans again from the current state. Otherwise wait \
+              the PveChange, and pvecm-operator plans again from the current state. Otherwise wait \
               until `rollout.confirmTimeoutSeconds` have passed. If the stage fails, the hosts \
               roll it back automatically. After that time, read the agent's log on the host that \
               the message names."
     }
     InvalidSpec {
-        means: "The spec breaks a rule that the API server cannot check.",
+        means: "The spec breaks a rule that is not checked when it is stored.",
         act: "Correct the field that the message names."
     }
     NameTaken {
-        means: "An older PveCluster in this namespace has the same cluster name. The operator \
+        means: "An older PveCluster in this namespace has the same cluster name. pvecm-operator \
                 ignores this one.",
         act: "Recreate this PveCluster with another `spec.clusterName`, or in another namespace. \
               To use this one instead, delete the older one. Before you delete either, check that \
               its `deletionPolicy` is Orphan."
     }
     ApiError {
-        means: "A request from the operator to the API server failed or was denied.",
-        act: "The operator retries with backoff. If the error persists, compare the operator's \
+        means: "A request from pvecm-operator to the API server failed or was denied.",
+        act: "pvecm-operator retries with backoff. If the error persists, compare pvecm-operator's \
               ClusterRole with the one in the chart."
     }
     ObjectUnreadable {
-        means: "The PveCluster or one of its changes has a value that the operator cannot \
-            read. The operator does nothing for this cluster. Hosts finish or roll back a \
+        means: "The PveCluster or one of its changes has a value that pvecm-operator cannot \
+            read. pvecm-operator does nothing for this cluster. Hosts finish or roll back a \
             running stage, and other clusters are not affected.",
-        act: "If a newer version wrote the object, upgrade the operator. Otherwise correct the \
+        act: "If a newer version wrote the object, upgrade pvecm-operator. Otherwise correct the \
             field that the message names with `kubectl edit`, and add `--subresource=status` \
             for a status field. You can also delete a PveChange that has ended or has not \
             started."
     }
     InternalError {
-        means: "The operator hit a bug.",
-        act: "Report it with the operator's log. The cluster keeps running unchanged."
+        means: "pvecm-operator hit a bug.",
+        act: "Report it with pvecm-operator's log. The cluster keeps running unchanged."
     }
     RolledBack {
         means: "The hosts rolled back the last change. The previous configuration is active \
@@ -170,18 +170,18 @@ reasons! {
     HeartbeatStale {
         means: "An agent's heartbeat has expired.",
         act: "Check that the host is up, that `systemctl status pvecm-agent` shows the agent \
-              running, and that the host can reach the API server. If the machine is off, declare \
+              running, and that the host can reach the server. If the machine is off, declare \
               that with `kubectl pvecm host away NAME --because REASON` or `kubectl pvecm host \
               dead NAME --because REASON`, so that \
               changes can continue."
     }
     NeverSeen {
-        means: "The agent has never sent a heartbeat, or no host of the cluster has a PveHost yet.",
+        means: "The agent has never sent a heartbeat, or no host of the cluster is enrolled yet.",
         act: "Enrol the hosts with `kubectl pvecm host enrol NAME` and start their agents."
     }
     Unknown {
         means: "The state is not known yet.",
-        act: "Wait for a minute after the operator starts. Then check the agents. If the operator \
+        act: "Wait for a minute after pvecm-operator starts. Then check the agents. If pvecm-operator \
               cannot observe the cluster, the reason of `Ready` says why."
     }
     NodeUnhealthy {
@@ -212,9 +212,9 @@ reasons! {
     Held {
         means: "The boot check blocks corosync on this host. While the host was off, the \
                 cluster switched to a corosync.conf that no longer lists it.",
-        act: "If the operator removed the node, the host archives its cluster files once it is in \
-              contact with the operator. After `pvecm delnode`, remove the node from the spec and \
-              approve the change. If the operator has forgotten the host, first add it to the spec \
+        act: "If pvecm-operator removed the node, the host archives its cluster files once it is in \
+              contact with pvecm-operator. After `pvecm delnode`, remove the node from the spec and \
+              approve the change. If pvecm-operator has forgotten the host, first add it to the spec \
               again. If the cluster lists the node again, run `pvecm-agent gate` on \
               the host to repeat the boot check, and then `systemctl start corosync`."
     }
@@ -248,10 +248,10 @@ reasons! {
               the link's UDP port."
     }
     ChangeRefused {
-        means: "The agent does not accept a PveChange, for example because it cannot read or \
+        means: "The agent does not accept a change, for example because it cannot read or \
                 verify the plan. The stage has not started on this host.",
         act: "The condition's message gives the cause. Run `pvecm-agent doctor` on that host, and \
-              upgrade the agent if it is older than the operator. If it cannot read the PveHost, \
+              upgrade the agent if it is older than pvecm-operator. If it cannot read the PveHost, \
               correct the field that the message names. A join that missed its deadline is planned \
               again automatically."
     }
@@ -259,7 +259,7 @@ reasons! {
         means: "A check before the last stage failed, so the stage did not start and changed \
                 nothing on this host.",
         act: "Fix the cause that the condition's message names. `kubectl pvecm explain CLUSTER` \
-              shows whether the operator retries the change. The PveHost keeps this reason until \
+              shows whether pvecm-operator retries the change. The host keeps this reason until \
               its next stage."
     }
     NotFormed {
@@ -280,18 +280,18 @@ reasons! {
     }
     EditedElsewhere {
         means: "A managed setting, or one host's corosync.conf or running daemon, was changed \
-                outside the operator. `kubectl pvecm status CLUSTER` shows each affected \
+                outside pvecm-operator. `kubectl pvecm status CLUSTER` shows each affected \
                 setting with its value in the spec, in /etc/pve, on the disk and in the \
                 daemon.",
-        act: "Wait, unless the reason of `Ready` asks for something, such as an approval. The \
-              operator reverts managed settings with a normal change, and syncs a host's disk and \
+        act: "Wait, unless the reason of `Ready` asks for something, such as an approval. \
+              pvecm-operator reverts managed settings with a normal change, and syncs a host's disk and \
               daemon with /etc/pve. It does not while `rollout.drift` is Report or the cluster is \
               paused. Settings that the spec does not manage keep their values in /etc/pve. To \
               keep an edit, add it to the spec."
     }
     DriftReported {
         means: "A managed setting, or one host's corosync.conf or running daemon, was changed \
-                outside the operator. `rollout.drift` is Report, so the operator shows the \
+                outside pvecm-operator. `rollout.drift` is Report, so pvecm-operator shows the \
                 difference and does not revert it.",
         act: "Review the difference with `kubectl pvecm status CLUSTER`. Then revert the edit \
               manually, or set `rollout.drift` to Correct. To keep an edit of /etc/pve that \

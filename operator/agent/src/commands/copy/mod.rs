@@ -36,19 +36,24 @@ const UNCHANGED: &str = "nothing was changed";
 /// The `copy` commands.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// Write copies to a storage from now on, and write the recovery sheet. For a cluster without a server.
+    /// Write copies to a storage from now on, and write the recovery sheet.
+    #[command(after_help = "Example: pvecmctl copy enable nas")]
     Enable(Enable),
-    /// Stop writing copies. The existing ones and the key stay. For a cluster without a server.
+    /// Stop writing copies. The existing ones and the key stay.
+    #[command(after_help = "Example: pvecmctl copy disable")]
     Disable,
     /// Write a copy now, unless the newest one is current.
+    #[command(after_help = "Example: pvecmctl copy write")]
     Write {
         /// Report the result only to the agent, and exit with 0.
         #[arg(long)]
         quiet: bool,
     },
     /// Check that a copy is whole, and that the sheet opens it.
+    #[command(after_help = "Example: pvecmctl copy verify /mnt/pve/nas --sheet sheet.txt")]
     Verify(Source),
     /// Put a copy on this host, which must be a new installation with an old node's name.
+    #[command(after_help = "Example: pvecmctl copy restore /mnt/nas --sheet sheet.txt")]
     Restore {
         #[command(flatten)]
         source: Source,
@@ -57,6 +62,7 @@ pub enum Command {
         yes: bool,
     },
     /// After a restore: list what would start and what is missing, and then let guests and jobs start.
+    #[command(after_help = "Example: pvecmctl copy release-guests")]
     ReleaseGuests(ReleaseGuests),
     /// Start this node's guests as they are released. For the unit pvecm-agent-held-guests.
     #[command(hide = true)]

@@ -168,7 +168,7 @@ fn token(facts: &Facts) -> Option<Line> {
         Line::note(
             "token",
             format!(
-                "expires at {end} and was not renewed; fix the connection to the API server, or \
+                "expires at {end} and was not renewed; fix the connection to the server, or \
                  {renew}"
             ),
         )

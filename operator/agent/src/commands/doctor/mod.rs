@@ -54,9 +54,6 @@ fn brief(mut lines: Vec<Line>, facts: &Facts) -> Vec<Line> {
     {
         for line in &mut lines {
             line.sentence = compat::without_namespace(SERVER_NAMESPACE, &line.sentence);
-            if line.what == "server" {
-                line.sentence = line.sentence.replace("API server", "server");
-            }
         }
     }
     lines

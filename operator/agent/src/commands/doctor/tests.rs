@@ -189,7 +189,7 @@ fn reports_a_missing_invalid_or_exposed_bootstrap_file() {
 
 #[test]
 fn reports_api_server_problems() {
-    one(Wrong, "server: PveHost pve/n1 does not exist", |facts| {
+    one(Wrong, "server: the server does not know the host pve/n1", |facts| {
         facts.reach = Some(Err(ConnectivityError::NoHost("pve/n1".to_owned())));
     });
     one(Wrong, "RBAC: the host's ServiceAccount may not patch leases", |facts| {

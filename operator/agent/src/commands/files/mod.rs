@@ -77,6 +77,7 @@ pub enum Command {
         yes: bool,
     },
     /// Give up lost writes on all nodes. Their versions stay in the history.
+    #[command(after_help = "Example: pvecmctl files dismiss 100")]
     Dismiss {
         /// A guest's ID, or a file or directory in /etc/pve [default: all lost writes].
         target: Option<Target>,
@@ -85,6 +86,7 @@ pub enum Command {
         yes: bool,
     },
     /// Show whether the history records, how far back it goes, and its size.
+    #[command(after_help = "Example: pvecmctl files status")]
     Status,
 }
 

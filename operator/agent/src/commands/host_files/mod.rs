@@ -26,7 +26,8 @@ use crate::ports::Host;
 /// The subcommands of `host-files`.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// Print a node's saved files, network cards and packages.
+    /// Print a node's saved files, network interfaces and packages.
+    #[command(after_help = "Example: pvecmctl host-files show pve2")]
     Show {
         /// A node of the cluster [default: this one].
         node: Option<NodeName>,
@@ -35,6 +36,7 @@ pub enum Command {
         former: bool,
     },
     /// Give this reinstalled host its network and other files back, after showing the difference.
+    #[command(after_help = "Example: pvecmctl host-files restore --card eno1=nic0")]
     Restore {
         /// A copy of /var/lib/pvecm-agent/host-files/NODE.json from another node [default: this
         /// host's copy].

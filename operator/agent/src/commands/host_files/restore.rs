@@ -24,7 +24,7 @@ const OPEN_VSWITCH: &str = "openvswitch-switch";
 /// The flags of `restore`.
 #[derive(Debug, Default, clap::Args)]
 pub struct Options {
-    /// The card NEW takes the place of OLD. NEW may be `none` [default: by MAC address, or ask].
+    /// The interface NEW replaces OLD. NEW may be `none` [default: by MAC address, or ask].
     #[arg(long = "card", value_name = "OLD=NEW", value_parser = parse_pair)]
     pub(super) cards: Vec<(String, String)>,
     /// Do not expect the other nodes on their links, because they were reinstalled too.
@@ -33,7 +33,7 @@ pub struct Options {
     /// Keep this host's files, and let the cluster save them from now on.
     #[arg(long, conflicts_with_all = ["cards", "first", "yes"])]
     pub(super) decline: bool,
-    /// Ask only about cards that have no match.
+    /// Ask only about interfaces that have no match.
     #[arg(short, long)]
     pub(super) yes: bool,
 }

@@ -78,7 +78,7 @@ pub enum ChangeRefusal {
     /// The members no longer wait for this host to join.
     #[error(
         "{host} does not begin stage {stage} of change {change}: the deadline for its join was \
-         {deadline}; the operator plans the join again when this change has ended"
+         {deadline}; pvecm-operator plans the join again when this change has ended"
     )]
     MissedJoin {
         /// This host.

@@ -7,7 +7,7 @@ use pvecm_crds::host::AbsenceKind;
 
 use super::finding::Finding;
 use crate::commands::version::{ByVersion, UNKNOWN, agents};
-use crate::output::age;
+use crate::output::{age, terms};
 use crate::source::live::is_connected;
 
 /// The threshold of the alert `PvecmHostTokenExpiring`.
@@ -23,11 +23,16 @@ pub fn versions(plugin: &str, operators: &ByVersion, hosts: &[PveHost]) -> Findi
         versions if versions.is_empty() => "none".to_owned(),
         versions => versions.join(" and "),
     };
+    let own = terms::choose("plugin", "pvecmctl");
+    let operator = terms::operator();
     let message =
-        format!("plugin {plugin}, operator {}, agents {}", list(operators), list(&agents));
+        format!("{own} {plugin}, {operator} {}, agents {}", list(operators), list(&agents));
     let differs = |found: &ByVersion| found.keys().any(|version| version != plugin);
     if differs(operators) {
-        Finding::warning(message, "install the same version of the operator and the plugin")
+        Finding::warning(
+            message,
+            format!("install the same version of the {operator} and of this program"),
+        )
     } else if differs(&agents) {
         Finding::warning(message, "run `kubectl pvecm host upgrade`")
     } else {
@@ -38,7 +43,10 @@ pub fn versions(plugin: &str, operators: &ByVersion, hosts: &[PveHost]) -> Findi
 pub fn connections(hosts: &[PveHost], namespace: &str) -> Finding {
     if hosts.is_empty() {
         let fix = "pass another --namespace, or run `kubectl pvecm adopt root@NODE`";
-        return Finding::warning(format!("none in the namespace {namespace}"), fix);
+        return terms::choose(
+            Finding::warning(format!("none in the namespace {namespace}"), fix),
+            Finding::warning("none is enrolled", "run `kubectl pvecm adopt` on a node"),
+        );
     }
     let (connected, others): (Vec<_>, Vec<_>) = hosts.iter().partition(|host| is_connected(host));
     let (absent, lost): (Vec<_>, Vec<_>) =

@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use super::finding::Finding;
 use crate::commands::version::OPERATOR_LABEL;
+use crate::output::terms;
 
 const OLDEST_KUBERNETES: (u32, u32) = (1, 33);
 /// The chart's admission policies, without the release name in front.
@@ -106,11 +107,9 @@ fn enforcement(enforced: &[String]) -> Finding {
 
 pub fn operator(leaders: &[Lease]) -> Finding {
     if leaders.is_empty() {
-        let fix = format!(
-            "see `kubectl get pods -A -l {OPERATOR_LABEL}`, or on a standalone server \
-             `pvecm-server status`"
-        );
-        return Finding::failed("no operator is running", fix);
+        let pods = format!("`kubectl get pods -A -l {OPERATOR_LABEL}`, or on a standalone server ");
+        let fix = format!("see {}`pvecm-server status`", terms::choose(pods, String::new()));
+        return Finding::failed(terms::no_operator(), fix);
     }
     let namespaces: Vec<_> = leaders.iter().filter_map(Lease::namespace).collect();
     Finding::ok(format!("running in {}", namespaces.join(", ")))

@@ -138,20 +138,17 @@ impl Report {
         let versions = |found| hosts::versions(env!("CARGO_PKG_VERSION"), &found, &all);
         self.add(Subject::Versions, operators.map(versions));
         let connections = (!lacks_operator).then(|| hosts::connections(&all, namespace));
-        self.add(Subject::Hosts, connections.context("only a running operator can tell"));
+        self.add(Subject::Hosts, connections.context(terms::no_operator()));
         self.add(Subject::Tokens, Ok(hosts::tokens(&all, now)));
         let trials = async {
-            ensure!(!lacks_operator, "only a running operator can tell");
+            ensure!(!lacks_operator, terms::no_operator());
             Ok(trials::run(client, namespace, chosen(client, namespace, only).await?).await)
         };
         let trials = Box::pin(trials).await;
         let found = chosen(client, namespace, only).await;
         let accepted = found.as_deref().map_or_else(Finding::unknown, clusters::accepted);
         let health = found.map(|found| (!lacks_operator).then(|| clusters::health(&found)));
-        self.add(
-            Subject::Health,
-            health.and_then(|it| it.context("only a running operator can tell")),
-        );
+        self.add(Subject::Health, health.and_then(|it| it.context(terms::no_operator())));
         self.add(Subject::Trials, trials);
         self.add(Subject::Accepted, Ok(accepted));
     }
@@ -160,7 +157,10 @@ impl Report {
         use Subject::{
             Accepted, Crds, Health, Hosts, Operator, Policies, Tokens, Trials, Versions,
         };
-        let fix = "on a standalone server, `pvecm-server status` shows what is down";
+        let fix = terms::choose(
+            "on a standalone server, `pvecm-server status` shows what is down",
+            "`pvecm-server status` shows what is down",
+        );
         self.add(Subject::ApiServer, Ok(Finding::failed(describe(error), fix)));
         let reason = anyhow::anyhow!("needs the {}", terms::server());
         self.skip(
@@ -186,15 +186,19 @@ impl Report {
 
     /// The checks that have not passed, and one line for the others.
     fn brief(&self) -> Text {
-        let mut facts = Vec::new();
+        let mut facts: Vec<(&str, String)> = Vec::new();
         let mut passed = 0;
         for Check { name, finding } in &self.checks {
             if finding.status == Status::Ok {
                 passed += 1;
                 continue;
             }
-            facts
-                .push((name.label(), format!("{}: {}", finding.status.shown().1, finding.message)));
+            let line = format!("{}: {}", finding.status.shown().1, finding.message);
+            // One cause keeps many checks from running.
+            match facts.last_mut() {
+                Some((label, last)) if *last == line => *label = "Others",
+                _ => facts.push((name.label(), line)),
+            }
             facts.extend(finding.fix.as_ref().map(|fix| ("", format!("Next: {fix}"))));
         }
         let mut text = Text::default();
@@ -223,9 +227,9 @@ impl Subject {
     fn label(self) -> &'static str {
         match self {
             Self::ApiServer => terms::choose("API server", "Server"),
-            Self::Crds => "CRDs",
+            Self::Crds => terms::choose("CRDs", "Schema"),
             Self::Policies => "Policies",
-            Self::Operator => "Operator",
+            Self::Operator => terms::choose("Operator", "Service"),
             Self::Versions => "Versions",
             Self::Hosts => "Hosts",
             Self::Tokens => "Tokens",
@@ -248,6 +252,8 @@ mod tests {
         let expected = "Health   warning: n3 is offline\n         Next: switch it on\n\
                         1 of 2 checks passed; --verbose lists them\n";
         assert_eq!(report.brief().to_string(), expected);
+        report.skip(&[Subject::Hosts, Subject::Tokens], &anyhow::anyhow!("needs the server"));
+        assert_eq!(report.brief().to_string().matches("needs the server").count(), 1);
     }
 
     #[test]

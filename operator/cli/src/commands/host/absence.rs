@@ -64,7 +64,7 @@ async fn try_once(
     statement: Option<&Statement>,
     now: Timestamp,
 ) -> anyhow::Result<()> {
-    let host = api.get(name).await.with_context(|| format!("cannot read PveHost {name}"))?;
+    let host = api.get(name).await.with_context(|| format!("cannot read the host {name}"))?;
     let host = host.or_partial();
     // `host back` does not need the host's state, and it also removes a declaration that cannot be
     // decoded.

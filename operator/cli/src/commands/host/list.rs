@@ -47,7 +47,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let is_table = matches!(output, Listing::Text | Listing::Wide);
     liveness::warn(outage.as_deref(), is_table)?;
     if is_table && hosts.is_empty() && !all_namespaces {
-        note(format!("no hosts found in the namespace {namespace}; try --all-namespaces"));
+        note(live::no_host(&namespace));
     }
     // The table names an unreadable host in its row. Output for programs has only fully decoded
     // objects.

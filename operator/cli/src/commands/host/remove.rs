@@ -33,7 +33,7 @@ async fn remove(client: &Client, namespace: &str, given: &str) -> anyhow::Result
 pub async fn delete_host(client: &Client, namespace: &str, name: &str) -> anyhow::Result<()> {
     let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
     let deleted = api.delete(name, &DeleteParams::default()).await;
-    let deleted = deleted.with_context(|| format!("cannot delete PveHost {name}"))?;
+    let deleted = deleted.with_context(|| format!("cannot remove the host {name}"))?;
     let Some(host) = deleted.left() else { return Ok(()) };
     let mut finalizers = host.finalizers().to_vec();
     finalizers.retain(|finalizer| finalizer != HOST_FINALIZER);

@@ -105,7 +105,9 @@ impl Snapshot {
         let found = live::list(&hosts, &all).await?;
         let (mut own, others): (Vec<_>, Vec<_>) =
             found.into_iter().partition(|host| host.name_any() == name);
-        let host = own.pop().with_context(|| format!("there is no PveHost {namespace}/{name}"))?;
+        let host = own.pop().with_context(|| {
+            format!("there is no host {name}; see `kubectl pvecm hosts -n {namespace}`")
+        })?;
         decode::check(&host)?;
         let clusters = live::list(&clusters, &all).await?;
         Ok(Self { host, others, clusters })

@@ -45,11 +45,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let package = args.package.read()?;
     let inventory = Inventory::read(connection).await?;
     ensure!(package.exists(), HostError::NoPackage);
-    ensure!(
-        !inventory.hosts.is_empty(),
-        "there is no PveHost in the namespace {}; check --namespace",
-        inventory.namespace
-    );
+    ensure!(!inventory.hosts.is_empty(), crate::source::live::no_host(&inventory.namespace));
     let mut failures = Failures::default();
     let sessions = if args.hosts.is_empty() {
         log_in_to_all(&inventory.hosts, &mut failures).await

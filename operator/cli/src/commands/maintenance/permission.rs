@@ -269,7 +269,7 @@ impl Gate {
         result: impl Fn(Option<&Maintenance>) -> Option<Result<(), Refusal>>,
     ) -> anyhow::Result<Result<(), Refusal>> {
         let mut follower = self.editor.follower(self.timeout).on_stderr();
-        let mut awaited = "the operator has not answered".to_owned();
+        let mut awaited = "pvecm-operator has not answered".to_owned();
         while let Some(cluster) = follower.next_cluster().await? {
             if let Some(result) = result(cluster.maintenance()) {
                 return Ok(result);

@@ -159,10 +159,7 @@ async fn repair_from(
             Ok(Some(next)) => next,
             Ok(None) => break,
             Err(error) if error.is::<Deleted>() => {
-                output::say(format!(
-                    "{} is dissolved, and its PveCluster is deleted",
-                    editor.name
-                ))?;
+                output::say(format!("{} is dissolved, and no longer managed", editor.name))?;
                 return Ok(Verdict::Fine);
             }
             Err(error) => return Err(error),

@@ -62,7 +62,7 @@ async fn delete(editor: &Editor) -> anyhow::Result<()> {
     let is_held =
         |cluster: &PveCluster| cluster.finalizers().iter().any(|it| it == CLUSTER_FINALIZER);
     let cluster = wait::until(Duration::from_secs(30), || editor.cluster(), is_held).await?;
-    ensure!(is_held(&cluster), "the operator does not respond; run `kubectl pvecm check`");
+    ensure!(is_held(&cluster), "pvecm-operator does not respond; run `kubectl pvecm check`");
     let Editor { client, namespace, name } = editor;
     let api: Api<PveCluster> = Api::namespaced(client.clone(), namespace);
     api.delete(name, &DeleteParams::default())

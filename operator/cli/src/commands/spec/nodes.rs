@@ -188,8 +188,9 @@ pub(super) fn address_hindrances(
         if facts.interfaces.is_empty() || facts.interfaces.contains(interface) {
             lacking.push(network.as_str());
         } else {
-            let why =
-                format!("{name} has no interface {interface}; give it an address in {network}");
+            let why = format!(
+                "{name} has no interface {interface}, or that is a port; give it an address in {network}"
+            );
             found.push((why, None));
         }
     }

@@ -33,7 +33,8 @@ pub async fn report(name: Option<&str>, everywhere: bool, connection: &Connectio
         .unwrap_or_else(|_| {
             let seconds = limit.as_secs_f64();
             Err(anyhow!(
-                "no result within {seconds}s; check the API server, or raise --request-timeout"
+                "no result within {seconds}s; check the {}, or raise --request-timeout",
+                crate::output::terms::server()
             ))
         });
     result.unwrap_or_else(|error| Report::unknown(describe(&error)))
@@ -52,7 +53,7 @@ async fn check(name: Option<&str>, everywhere: bool, connection: &Connection) ->
         if all.len() > 1 || everywhere {
             let outage = liveness::outage(&client, None).await;
             return Ok(outage
-                .context("cannot check that an operator is running")?
+                .context("cannot check that pvecm-operator is running")?
                 .map_or_else(|| Report::of_all(&all), Report::unknown));
         }
     }
@@ -60,7 +61,7 @@ async fn check(name: Option<&str>, everywhere: bool, connection: &Connection) ->
     let cluster = live::cluster(&client, &namespace, &name).await?;
     // Without an operator the status would stay OK forever, so this check must not be skipped.
     let outage = liveness::outage(&client, Some(&cluster)).await;
-    Ok(match outage.context("cannot check that an operator is running")? {
+    Ok(match outage.context("cannot check that pvecm-operator is running")? {
         Some(outage) => Report::unknown(format!("{name}: {outage}")),
         None => Report::of(&cluster),
     })
@@ -99,7 +100,10 @@ impl Report {
         let mut all: Vec<Self> = clusters.iter().map(Self::of).collect();
         all.sort_by_key(|it| (it.state != MonitoringState::Critical, Reverse(it.state as u8)));
         let Some(state) = all.first().map(|it| it.state) else {
-            return Self::unknown("there is no PveCluster".to_owned());
+            return Self::unknown(
+                crate::output::terms::choose("there is no PveCluster", "no cluster is managed")
+                    .to_owned(),
+            );
         };
         Self {
             state,

@@ -54,7 +54,7 @@ pub struct Facts {
     pub guests: Vec<String>,
     /// Its addresses, apart from loopback and link-local ones.
     pub addresses: Vec<IpNet>,
-    /// The names of its network interfaces. Empty if they are unknown.
+    /// Its network interfaces that are no port of a bridge or bond. Empty if they are unknown.
     pub interfaces: Vec<String>,
     /// Where the host is enrolled.
     pub enrolment: Option<Enrolled>,

@@ -51,7 +51,7 @@ facts() {
     reply conf "$(encoded /etc/pve/corosync.conf)"
     reply guests "$(encoded /etc/pve/.vmlist)"
     reply addresses "$(ip -oneline address show scope global 2>/dev/null | tr -s ' ' | cut -d' ' -f4 | xargs)"
-    reply interfaces "$(ip -oneline link show 2>/dev/null | cut -d' ' -f2 | sed 's/[@:].*//' | xargs)"
+    reply interfaces "$(ip -oneline link show 2>/dev/null | grep -v ' master ' | cut -d' ' -f2 | sed 's/[@:].*//' | xargs)"
     members=$(encoded /etc/pve/.members)
     reply members "$members"
     [ -n "$members" ] || reply own-conf "$(encoded /etc/corosync/corosync.conf)"

@@ -138,7 +138,7 @@ fn maintained_by(operator: &Operator, content: &Markup) -> Markup {
         }
         div #content .outdated[operator.is_stopped()] { (content) }
         @if let Operator::Unchecked(error) = operator {
-            p.hint { "Cannot check that an operator keeps this status current: " (prose(error)) }
+            p.hint { "Cannot check that pvecm-operator keeps this status current: " (prose(error)) }
         }
     }
 }

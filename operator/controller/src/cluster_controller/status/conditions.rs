@@ -67,7 +67,7 @@ fn with_exact_reason(draft: Draft, facts: &Facts<'_>) -> Draft {
 /// The conditions of a cluster whose hosts cannot be observed.
 pub fn unobserved(cluster: &PveCluster, status: &Status, now: Timestamp) -> Vec<Condition> {
     let unknown = |kind| {
-        Draft::new(kind, "Unknown", Reason::Unknown, "the operator cannot observe the cluster")
+        Draft::new(kind, "Unknown", Reason::Unknown, "pvecm-operator cannot observe the cluster")
     };
     let drafts = [
         ready(status, &[], &[], None),
@@ -236,7 +236,7 @@ fn hosts_connected(seen: &Observation) -> Draft {
         let sentence = format!("no heartbeat from {silent}; check pvecm-agent there");
         Draft::new(kind::HOSTS_CONNECTED, "False", Reason::HeartbeatStale, sentence)
     } else if !unknown.is_empty() {
-        let sentence = format!("no heartbeat since the operator started: {unknown}");
+        let sentence = format!("no heartbeat since pvecm-operator started: {unknown}");
         Draft::new(kind::HOSTS_CONNECTED, "Unknown", Reason::Unknown, sentence)
     } else if seen.heard.is_empty() {
         Draft::new(kind::HOSTS_CONNECTED, "False", Reason::NeverSeen, "there are no hosts yet")

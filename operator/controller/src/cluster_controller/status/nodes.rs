@@ -77,7 +77,7 @@ fn online(node: NodeId, seen: &Observation) -> bool {
 
 /// Returns the problem with the host of a node in the spec, if any.
 fn trouble(view: Option<&HostView>, seen: &Observation) -> Option<String> {
-    let Some(view) = view else { return Some("this node has no PveHost".to_owned()) };
+    let Some(view) = view else { return Some("this node is not enrolled".to_owned()) };
     match seen.state.observed.freshness(view) {
         Freshness::Current => reported_trouble(view),
         Freshness::Superseded => {

@@ -231,7 +231,7 @@ fn remarks(old: &Settings, is_on_knet: bool, converted: &Document) -> Vec<String
         }
     }
     if let (None, Err(error)) = (unnamed, Config::read(converted)) {
-        note(format!("the operator cannot manage this file yet: {error}"));
+        note(format!("pvecm-operator cannot manage this file yet: {error}"));
     }
     remarks
 }

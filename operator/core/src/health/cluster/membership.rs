@@ -92,7 +92,7 @@ fn without_agent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
         .filter(|(_, it)| !it.hostname.is_empty() || it.unreadable.is_some())
     {
         None => problem(member, Code::NotEnrolled, "has no agent")
-            .because(format!("{state}, and no PveHost reports its host name."))
+            .because(format!("{state}, and no agent reports its host name."))
             .then_use(format!("run {STEP}"), [cluster.plugin(&format!("host enrol --ssh {name}"))]),
         // The cluster is stalled for an invalid status, with the field that cannot be read.
         Some((_, view)) if !view.connected && view.unreadable.is_none() => Problem::new(

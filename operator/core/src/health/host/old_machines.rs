@@ -37,7 +37,7 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
         let headline = format!("{node} has not joined the rebuilt cluster");
         let problem =
             Problem::new(Code::LeftoverDirectory, Subject::default().part(node), headline);
-        let next = format!("install Proxmox VE anew as {node}, and run {STEP}");
+        let next = format!("reinstall Proxmox VE as {node}, and run {STEP}");
         found.push(
             problem
                 .because(format!(

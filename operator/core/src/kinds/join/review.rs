@@ -142,7 +142,7 @@ fn refuse_unknown(joiner: &HostName, host: &HostName, known: &HostCatalog) -> Re
             Blocker::AgentTooOld,
             format!(
                 "{host} does not report what guests refer to; upgrade the CRDs if they are older \
-                 than the operator, and pvecm-agent on {host}"
+                 than pvecm-operator, and pvecm-agent on {host}"
             ),
         ),
         CatalogReport::Pending => {

@@ -96,7 +96,7 @@ fn refuse(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
         return Obstacle::stop(Blocker::QuorumOptionsNotSupported, message);
     }
     if transport::is_old(baseline) {
-        let message = "quorum is lost, and without knet the operator cannot check that dead \
+        let message = "quorum is lost, and without knet pvecm-operator cannot check that dead \
                        nodes are off; recover by hand (`pvecm expected`)";
         return Obstacle::stop(Blocker::OldTransport, message);
     }

@@ -223,7 +223,7 @@ fn check_nothing_changes(
     let report = propose(Situation::new(desired, observed)).planned.report;
     if report.state != State::Settled {
         let message =
-            format!("the operator would change this cluster or be blocked: {}", report.sentence);
+            format!("pvecm-operator would change this cluster or be blocked: {}", report.sentence);
         found.add(Kind::Refusal, message);
     }
 }

@@ -136,7 +136,7 @@ fn token(config: &Config, totem: &mut TotemOptions, found: &mut Findings) {
     totem.token_millis = written.checked_sub(growth).filter(|base| *base > 0);
     if totem.token_millis.is_none() {
         let message = format!(
-            "`token: {written}`: without link 0, the operator adds {growth} ms for the nodes to \
+            "`token: {written}`: without link 0, pvecm-operator adds {growth} ms for the nodes to \
              the spec's token timeout, so a spec cannot express this value"
         );
         found.add(Kind::Unmanaged, message);

@@ -275,7 +275,7 @@ fn each_difference_between_hosts_is_named_with_its_host() {
 #[test]
 fn each_refusal_has_one_message() {
     type Damage = fn(&mut World);
-    const BLOCKED: &str = "the operator would change this cluster or be blocked: ";
+    const BLOCKED: &str = "pvecm-operator would change this cluster or be blocked: ";
     let cases: [(&str, Damage); 9] = [
         ("n2 is already managed by the PveCluster other", |w| {
             w.host(2).claim = Claim::Other("other".to_owned());
@@ -351,7 +351,7 @@ fn refuses_when_only_the_planner_objects() {
         world.observed.hosts.values_mut().for_each(|view| view.ring = None);
     });
     assert!(
-        message.starts_with("the operator would change this cluster or be blocked: "),
+        message.starts_with("pvecm-operator would change this cluster or be blocked: "),
         "{message}"
     );
 }

@@ -6,7 +6,7 @@ use crate::reason::page::pages;
 
 pages! { Blocker:
     HostMissing {
-        means: "The spec names a host that has no PveHost.",
+        means: "The spec names a host that is not enrolled.",
         prevents: "An unobserved host may already run the cluster. A second cluster could be \
             created next to it, or a missing vote could be counted.",
         act: "Enrol it with `kubectl pvecm host enrol NAME` and start the agent there, or correct \
@@ -17,7 +17,7 @@ pages! { Blocker:
         prevents: "An unreachable member would miss the change, keep its old corosync.conf and be \
             cut off. Or its vote would be missing at the next failure.",
         act: "Check that the host is up, that `systemctl status pvecm-agent` shows the agent \
-            running, and that it reaches the API server. The operator continues when the heartbeat \
+            running, and that it reaches the server. pvecm-operator continues when the heartbeat \
             returns. If a member that stays in the spec is off for repair, declare it away: \
             `kubectl pvecm host away NAME --because REASON`. If a member is permanently lost, declare it dead: \
             `kubectl pvecm host dead NAME --because REASON`. A host that has not joined yet can be removed from the \
@@ -39,11 +39,10 @@ pages! { Blocker:
             valid."
     }
     HostClaimed {
-        means: "The host belongs to another PveCluster.",
-        prevents: "Two PveClusters would overwrite each other's corosync.conf on one machine, and \
+        means: "The host belongs to another cluster.",
+        prevents: "Two clusters would overwrite each other's corosync.conf on one machine, and \
             both clusters would lose that member.",
-        act: "Remove the host from this spec. To move it here instead, remove it from the spec of \
-            the PveCluster that the message names. That removes the node from its cluster, and \
+        act: "Remove the host from this spec. To move it here instead, remove it from the spec of the cluster that the message names. That removes the node from its cluster, and \
             then releases the host."
     }
     HostPaused {
@@ -81,7 +80,7 @@ pages! { Blocker:
         prevents: "Joining replaces the host's configuration database. Its configuration of \
             another cluster and of that cluster's guests would be lost.",
         act: "Remove the host from the spec. If it was a member of this cluster, as after `pvecm \
-            delnode`, the operator then proposes to archive its cluster files. Approve that only \
+            delnode`, pvecm-operator then proposes to archive its cluster files. Approve that only \
             if the files are no longer needed, and add the host to the spec again."
     }
     GuestsOnJoiner {
@@ -128,7 +127,7 @@ pages! { Blocker:
         prevents: "Joining and leaving replace the host's configuration database. The \
             configurations of any guests in it would disappear from /etc/pve.",
         act: "Run `systemctl restart pve-cluster` on that host. If pmxcfs does not start, \
-            `journalctl -u pve-cluster` shows why. The operator continues as soon as the agent can \
+            `journalctl -u pve-cluster` shows why. pvecm-operator continues as soon as the agent can \
             read the list."
     }
     NameNotResolved {
@@ -168,14 +167,14 @@ pages! { Blocker:
             too old for it to report its features.",
         prevents: "An agent that cannot read a change takes no part in it, nor in any later one. \
             The change would be rolled back on all hosts at every attempt.",
-        act: "Upgrade the CRDs if they are older than the operator. On each host that is named, \
-            one after the other, install the agent's package in the operator's version. This \
+        act: "Upgrade the CRDs if they are older than pvecm-operator. On each host that is named, \
+            one after the other, install the agent's package in pvecm-operator's version. This \
             restarts only the agent."
     }
     SshMissing {
         means: "Nothing accepts connections on port 22 of a host that is to join.",
         prevents: "Proxmox VE migrates guests and opens consoles over ssh from node to node: \
-            neither would work to or from this host. And when the API server cannot be reached, a \
+            neither would work to or from this host. And when the server cannot be reached, a \
             host that boots asks the others over ssh whether it is still a member.",
         act: "Start the SSH server there (`systemctl enable --now ssh`). Proxmox VE only uses port \
             22. A firewall may restrict the port to the cluster's nodes."
@@ -184,7 +183,7 @@ pages! { Blocker:
         means: "On a host that is to join, sshd does not let root log in with a key, for example \
             because of `PermitRootLogin no`.",
         prevents: "Migrations, replication and consoles log in as root from node to node, and \
-            would all fail. `pvecm` sets `PermitRootLogin yes` without asking. The operator does \
+            would all fail. `pvecm` sets `PermitRootLogin yes` without asking. pvecm-operator does \
             not edit the configuration of sshd.",
         act: "Change the setting that the message names, and run `systemctl reload ssh`. \
             `PermitRootLogin prohibit-password` is enough. A `Match Address` block for the \
@@ -196,7 +195,7 @@ pages! { Blocker:
         prevents: "pmxcfs uses modification times to decide which copy is newer, so a wrong clock \
             can make an old copy win. Tickets and certificates would be refused as well.",
         act: "Correct the wrong clock, and let all hosts use the same time servers (`chronyc \
-            sources`). The operator checks again with each heartbeat."
+            sources`). pvecm-operator checks again with each heartbeat."
     }
     ForeignCluster {
         means: "A host of this spec belongs to a cluster with another name.",
@@ -222,7 +221,7 @@ pages! { Blocker:
     }
     ConfigUnknown {
         means: "No host has reported the content of the current corosync.conf yet.",
-        prevents: "A plan made without it would overwrite settings that the operator does not \
+        prevents: "A plan made without it would overwrite settings that pvecm-operator does not \
             know.",
         act: "Wait: the agents send it within seconds. If they do not, check their logs."
     }
@@ -231,7 +230,7 @@ pages! { Blocker:
             interpret it differently.",
         prevents: "Each of them would act on a different configuration. A config_version that is \
             not a number even makes corosync exit on every member at once.",
-        act: "If corosync has refused the file, the operator restores the running configuration \
+        act: "If corosync has refused the file, pvecm-operator restores the running configuration \
             after about ten seconds. That needs quorum, and an agent that saw the file before the \
             edit. Otherwise correct the line that the condition's message names in \
             /etc/pve/corosync.conf, and raise config_version by one. If the message names a host \
@@ -241,8 +240,7 @@ pages! { Blocker:
     NotQuorate {
         means: "A member is outside the quorate membership: it is powered off, cut off from the \
             others, or does not run corosync. The other members may still have quorum: see the \
-            `Quorate` condition. A split brain also has this reason. On a PveHost that has not \
-            joined a cluster yet, this reason is normal.",
+            `Quorate` condition. A split brain also has this reason. On a host that has not joined a cluster yet, this reason is normal.",
         prevents: "If one more member stopped, or a member's votes changed, the rest could lose \
             quorum.",
         act: "Bring back the member that the message names: check `systemctl status corosync \
@@ -289,7 +287,7 @@ pages! { Blocker:
     }
     AddressAmbiguous {
         means: "A host has more than one address in a link's network.",
-        prevents: "The operator could choose the wrong one, for example a service address that \
+        prevents: "pvecm-operator could choose the wrong one, for example a service address that \
             moves between hosts. When it moves, the node would be cut off.",
         act: "Set the right address in the node's `addresses` (for a witness, in \
             `quorum.device.address`), or narrow the link's network."
@@ -329,8 +327,8 @@ pages! { Blocker:
             PveChange has it, delete that PveChange."
     }
     MemberNotManaged {
-        means: "The cluster has a member that this PveCluster has never managed: it joined by \
-            hand, was forgotten when the cluster was adopted, or its PveHost is gone.",
+        means: "The cluster has a member that pvecm-operator has never managed: it joined by \
+            hand, was forgotten when the cluster was adopted, or is no longer enrolled.",
         prevents: "A working node would be removed together with its guests, only because it is \
             missing from a list.",
         act: "Add the node to `spec.nodes` and enrol its host. To remove the node, delete it from \
@@ -353,7 +351,7 @@ pages! { Blocker:
             copies on an OSD, without warning.",
         act: "Migrate the guests to remaining members, or remove them. Delete the named \
             replication jobs, and remove the node from the rules, groups, storages and backup \
-            jobs. With `rollout.removal: CleanReferences`, the operator removes the node from \
+            jobs. With `rollout.removal: CleanReferences`, pvecm-operator removes the node from \
             every list that also names other nodes. You decide about entries that name only this \
             node. Edit SDN settings, resource mappings and vzdump.cron yourself. Move Ceph's data \
             away, then destroy its daemons on the node itself (`pveceph`). If the machine was \
@@ -389,7 +387,7 @@ pages! { Blocker:
         prevents: "One vote is already missing. If votes changed or another member stopped, one \
             more failure would cost quorum. Without the new key or transport, the absent member \
             could not reconnect when it returns.",
-        act: "Wait: the operator continues when the machine is back, however long that takes. If \
+        act: "Wait: pvecm-operator continues when the machine is back, however long that takes. If \
             it will never come back, declare it dead: `kubectl pvecm host dead NAME --because REASON`. After its \
             return, withdraw the declaration with `kubectl pvecm host back NAME`."
     }
@@ -443,7 +441,7 @@ pages! { Blocker:
             section of corosync.conf has a QDevice that the spec does not name, or options that \
             the plan cannot remove.",
         prevents: "`two_node`, a `device` or `expected_votes` change how many votes are a \
-            majority. The operator's calculation would be wrong, and the cluster could lose \
+            majority. pvecm-operator's calculation would be wrong, and the cluster could lose \
             quorum.",
         act: "For a QDevice, add the setting from the message to the spec. Remove other options \
             from /etc/pve/corosync.conf, and raise `config_version`. A plan that adds a node or a \
@@ -467,8 +465,8 @@ pages! { Blocker:
             switches to knet with encryption. A member has no authkey, or has not reported it \
             yet.",
         prevents: "A member with a different key, or with none, would be isolated afterwards.",
-        act: "Wait a few seconds. If it persists, check that the agent on that host has the \
-            operator's version. If /etc/corosync/authkey is missing there, copy it from another \
+        act: "Wait a few seconds. If it persists, check that the agent on that host has \
+            pvecm-operator's version. If /etc/corosync/authkey is missing there, copy it from another \
             member in its quorum, mode 0400. If no member has one, first create it with `corosync-keygen`."
     }
     AuthkeyElsewhere {
@@ -493,9 +491,9 @@ pages! { Blocker:
     DatacenterUnknown {
         means: "The members have not all reported the same /etc/pve/datacenter.cfg: one has not \
             read it since the last edit, or its agent is too old to report it.",
-        prevents: "The operator would overwrite a recent edit of the file.",
+        prevents: "pvecm-operator would overwrite a recent edit of the file.",
         act: "Wait: the members report within seconds. If it persists, check that the agents on \
-            all hosts have the operator's version, and compare the file on the named hosts."
+            all hosts have pvecm-operator's version, and compare the file on the named hosts."
     }
     DatacenterNotUnderstood {
         means: "datacenter.cfg has an invalid `migration` or `replication` line. Proxmox VE \
@@ -556,9 +554,9 @@ pages! { Blocker:
             certificates cannot be read or is incomplete.",
         prevents: "QNetd would reject the nodes while corosync expects the QDevice's votes. With \
             `lms`, no node may fail then.",
-        act: "The condition's message says what is wrong: the Secret is missing, the operator has \
+        act: "The condition's message says what is wrong: the Secret is missing, pvecm-operator has \
             no Role to read it, a key is missing in it, or a certificate is for another cluster \
-            name. Correct the Secret or the Role. The operator checks again every two minutes."
+            name. Correct the Secret or the Role. pvecm-operator checks again every two minutes."
     }
     DeviceUnfit {
         means: "The QDevice that the spec asks for does not work with these nodes: ffsplit needs \

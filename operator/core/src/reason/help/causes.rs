@@ -57,7 +57,7 @@ pages! { Cause, Released:
             its new name."
     }
     ConfigChoiceNeeded {
-        means: "The nodes have different corosync.conf files, and the operator cannot tell \
+        means: "The nodes have different corosync.conf files, and pvecm-operator cannot tell \
             which one is right.",
         prevents: "A repair with the wrong file would undo settings or members that the \
             administrator wants to keep.",
@@ -88,7 +88,7 @@ pages! { Cause, Released:
         prevents: "The administrator would look for the host at another address or under another \
             name.",
         act: "Wait for the next plan, if the spec or the host's addresses have just changed. \
-            Otherwise this is a bug in the operator. Please report it."
+            Otherwise this is a bug in pvecm-operator. Please report it."
     }
     DatabaseMayBeNewest {
         means: "A damaged database is to be replaced, but it is not certain that another node has \
@@ -101,13 +101,13 @@ pages! { Cause, Released:
         means: "The fault that a repair was planned for has ended. For example, the node has \
             quorum again.",
         prevents: "The repair would stop corosync or pmxcfs on a node that works.",
-        act: "Wait a moment. The operator drops the repair, and plans from the new state."
+        act: "Wait a moment. pvecm-operator drops the repair, and plans from the new state."
     }
     SeparatedManually {
         means: "The spec lists a former member that was made standalone manually, as with \
             `pmxcfs -l`.",
         prevents: "A join would replace the host's database, with the configurations of its guests.",
-        act: "Remove the node from the spec. The operator then archives the cluster's copies of \
+        act: "Remove the node from the spec. pvecm-operator then archives the cluster's copies of \
             its files, and leaves the host alone."
     }
     QdeviceNotInstalled {
@@ -144,7 +144,7 @@ pages! { Cause, Released:
             starts when the node is back."
     }
     StatusFromBackup {
-        means: "The API server was restored from a backup, or a clock was set back. Some hosts have \
+        means: "The server was restored from a backup, or a clock was set back. Some hosts have \
             not reported since.",
         prevents: "A change could be planned from a state that the hosts have left long ago.",
         act: "Wait half a minute. Each agent writes its status again."
@@ -180,7 +180,7 @@ pages! { Cause, Released:
             naming it and asking for approval.",
         prevents: "A setting that was made by hand, such as the QDevice's tie breaker, would be lost \
             unnoticed.",
-        act: "This is a bug in the operator. Report it with the condition's message. To continue, \
+        act: "This is a bug in pvecm-operator. Report it with the condition's message. To continue, \
             remove the key from /etc/pve/corosync.conf, raise `config_version`, and add the key \
             again after the change."
     }

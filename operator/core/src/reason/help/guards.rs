@@ -6,26 +6,26 @@ use crate::reason::refusal::Refusal;
 
 pages! { Refusal:
     EmptyPlan {
-        means: "The operator's plan for a change has no steps (stages).",
+        means: "pvecm-operator's plan for a change has no steps (stages).",
         prevents: "The change would succeed at once without applying the spec.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     WrongGeneration {
         means: "The plan was made for an older or newer spec: its `metadata.generation` differs.",
         prevents: "An outdated spec would be applied.",
-        act: "No action is needed. The operator makes a plan for the current spec."
+        act: "No action is needed. pvecm-operator makes a plan for the current spec."
     }
     ParentUnknown {
         means: "No host has the corosync.conf that the plan starts from.",
         prevents: "A recent manual edit would be silently overwritten.",
-        act: "No action is needed. The operator makes a plan for the current file."
+        act: "No action is needed. pvecm-operator makes a plan for the current file."
     }
     TextNotUnderstood {
         means: "The corosync.conf that a planned stage would write cannot be parsed, or corosync \
             and Proxmox VE would parse it differently.",
         prevents: "An invalid config_version crashes corosync on every member at once. An \
             ambiguous line can split the cluster.",
-        act: "This is a bug in the operator. Report it with the condition's message."
+        act: "This is a bug in pvecm-operator. Report it with the condition's message."
     }
     ConfigInvalid {
         means: "A planned corosync.conf has a lint error that the current file does not have, such \
@@ -39,21 +39,21 @@ pages! { Refusal:
     WrongDigest {
         means: "The checksum (digest) in a planned stage does not match the stage's corosync.conf.",
         prevents: "The hosts would mistake a different file for the verified one.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     WrongVersion {
         means: "The version that a planned stage declares differs from the config_version in its \
             corosync.conf.",
         prevents: "pmxcfs copies the file with the higher version to every node, and that could be \
             the wrong file.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     OtherCluster {
         means: "The corosync.conf of a planned stage has another cluster's name.",
         prevents: "corosync applies a new cluster name only when it restarts, and it lets nodes \
             with different cluster names join each other. Two clusters could merge after the next \
             restart.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     VersionNotAbove {
         means: "The config_version of a planned stage was already used, or reserved for a \
@@ -67,48 +67,48 @@ pages! { Refusal:
             differs from the current file.",
         prevents: "A joining host would start with a file that no member has, and would find no \
             peers.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     NoWayBack {
         means: "A planned stage has no corosync.conf to roll back to if it fails.",
         prevents: "A broken new link would stay, and the members that it cut off would remain \
             isolated.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     WrongWayBack {
         means: "The corosync.conf that a planned stage would roll back to is not the previous file \
             with a new config_version.",
         prevents: "The rollback would be a second, unverified change while the cluster is already \
             failing.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     ViewNotSound {
         means: "A host is not in the state that the plan assumes, for example connected, quorate \
             and running the current corosync.conf.",
         prevents: "The change would cut off a member that is unreachable, has no quorum, or has a \
             different corosync.conf.",
-        act: "Fix the problem that the condition's message names. The operator then checks the \
+        act: "Fix the problem that the condition's message names. pvecm-operator then checks the \
             plan again."
     }
     WrongName {
         means: "A node's name does not match the host name of any host in the spec.",
         prevents: "Proxmox VE finds its nodelist entry by host name, so pmxcfs would not start on \
             that host.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     WrongGroup {
         means: "The hosts that would have to confirm a planned stage are not exactly the running \
             members.",
         prevents: "The change could count as successful while a member that was not asked is cut \
             off.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     ImportUnsafe {
         means: "A host is to join with its guests, but the plan does not import exactly what the \
             host has, or that conflicts with the cluster. Guests, storages or `spec.importGuests` \
             may have changed while the change waited for approval.",
         prevents: "A guest's configuration would be lost, or two guests would have the same ID.",
-        act: "The operator drops the change and plans the join again. Approve the new change. If \
+        act: "pvecm-operator drops the change and plans the join again. Approve the new change. If \
             the refusal stays although nothing changes, report it as a bug."
     }
     FormationUnsafe {
@@ -124,7 +124,7 @@ pages! { Refusal:
             the plan does not start in time.",
         prevents: "corosync expects the votes of all listed nodes. If two of them are not running, \
             all members can lose quorum.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     AddressNotOnHost {
         means: "A planned stage gives a node an address that its host does not have.",
@@ -134,15 +134,15 @@ pages! { Refusal:
     AddressTwice {
         means: "A planned stage gives two nodes the same address.",
         prevents: "corosync accepts this, and one of the two nodes is silently cut off.",
-        act: "This is a bug in the operator. Report it with the condition's message."
+        act: "This is a bug in pvecm-operator. Report it with the condition's message."
     }
     ArithmeticUnknown {
         means: "The change affects votes or members, or stops corosync on a host, while the \
             `quorum` section of corosync.conf has options other than `provider`. Or it changes \
             those options, other than by removing them before a node or a QDevice is added.",
         prevents: "`two_node`, `device` and `expected_votes` change how many votes are a majority. \
-            The operator would miscount, and the cluster could lose quorum.",
-        act: "This is a bug in the operator. Report it with the condition's message. To continue, \
+            pvecm-operator would miscount, and the cluster could lose quorum.",
+        act: "This is a bug in pvecm-operator. Report it with the condition's message. To continue, \
             follow the advice for `QuorumOptionsNotSupported`."
     }
     NotQuorate {
@@ -160,19 +160,19 @@ pages! { Refusal:
         means: "A planned stage changes more than one quorum vote at once.",
         prevents: "While some members have the old nodelist and some the new one, two partitions \
             could both have a majority.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     AddressMoves {
         means: "A planned stage changes an address of an existing link.",
         prevents: "corosync rejects this in a reload. A member that restarts would find no peers \
             at the new address.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     PortMoves {
         means: "A planned stage changes the port of an existing link.",
         prevents: "corosync shows the new port but keeps the old socket. A member that restarts \
             later uses the new port and is isolated.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     SharedSocket {
         means: "A planned stage gives a node two links with the same address and port.",
@@ -184,20 +184,20 @@ pages! { Refusal:
         means: "A planned stage changes the encryption, although the spec does not request it.",
         prevents: "Removing the crypto settings takes effect at once. Cluster traffic would be \
             unencrypted without any warning.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     TokenShrinks {
         means: "A planned stage shortens the token timeout, although the spec does not request it.",
         prevents: "corosync scales the timeout by the number of nodes on link 0. Without that link \
             the timeout silently shrinks, and a short stall evicts members.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     PingsLate {
         means: "A planned stage changes the token timeout, but no later stage checks knet's ping \
             interval and timeout, which derive from it.",
         prevents: "corosync derives the ping times only at the next reload. Until then, link \
             failures are detected according to the old timeout.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     PingsTooRare {
         means: "A link's ping interval would not be shorter than its ping timeout.",
@@ -211,21 +211,21 @@ pages! { Refusal:
             work.",
         prevents: "The two nodes would lose contact, and the membership would break. Without any \
             other link, every member would be isolated.",
-        act: "Repair the remaining link. The operator then checks the plan again."
+        act: "Repair the remaining link. pvecm-operator then checks the plan again."
     }
     ActionMisplaced {
         means: "A planned stage gives a host an action, such as creating or joining a cluster, \
             that is not allowed for it at that point.",
         prevents: "For example, a running member that creates a cluster would leave its current \
             one.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     WrongRecipient {
         means: "The plan would encrypt the authkey or the QDevice key with a public key that is \
             not the receiving host's, or send it to a host that is neither a member nor joining.",
         prevents: "Another machine could read the key. It could then impersonate a member on the \
             cluster network, or the cluster at QNetd.",
-        act: "The operator makes a new plan for the key that the host publishes now. If the host \
+        act: "pvecm-operator makes a new plan for the key that the host publishes now. If the host \
             was not reinstalled, find out who changed its key, and pause the cluster until you \
             know."
     }
@@ -243,14 +243,14 @@ pages! { Refusal:
             have received the new key.",
         prevents: "With the new key on two of three hosts, a reload evicts the third or separates \
             the other two. Quorum is then lost for several seconds.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     ExchangeUnwanted {
         means: "The plan rotates the authkey, although the rotation that the spec requests is \
             already done.",
         prevents: "Every plan would rotate the key again. During each rotation, a manual reload \
             could split the cluster.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     HaActive {
         means: "The change stops corosync on one or all members, or may briefly cut one off, while \
@@ -291,25 +291,25 @@ pages! { Refusal:
             manually, or its guests were removed after planning.",
         prevents: "The change would re-arm high availability at the end. If it was disarmed for \
             maintenance, hosts could be reset during that work.",
-        act: "No action is needed. The operator makes a new plan that leaves high availability \
+        act: "No action is needed. pvecm-operator makes a new plan that leaves high availability \
             unchanged."
     }
     DisarmHalf {
         means: "A planned stage disarms or arms high availability on only some of the members.",
         prevents: "A member that was left out would not re-arm high availability if the others \
             failed.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     StaysDisarmed {
         means: "A plan disarms high availability but does not re-arm it.",
         prevents: "The guests of the next failed host would not be restarted elsewhere.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     Unproven {
         means: "A planned stage changes something, but has no check (probe) that the change took \
             effect on the hosts.",
         prevents: "The stage would count as successful while a member still uses the old value.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     DropsMember {
         means: "A plan removes a node from the nodelist, although the node is still in the spec or \
@@ -331,34 +331,34 @@ pages! { Refusal:
             still refer to.",
         prevents: "These guests could no longer be started, backed up or migrated, even on the \
             host itself. A replication job to that host could never be removed.",
-        act: "Migrate or remove the guests, and remove all references to the host. The operator \
+        act: "Migrate or remove the guests, and remove all references to the host. pvecm-operator \
             then makes a new plan."
     }
     DeadIsSeen {
-        means: "The plan removes a node that was declared dead, but the operator, a member or the \
+        means: "The plan removes a node that was declared dead, but pvecm-operator, a member or the \
             witness is still in contact with it.",
         prevents: "The machine may still run its guests. After its removal, the same guests can be \
             started elsewhere, and two copies would write to one disk.",
         act: "Power the machine off, or withdraw the declaration with `kubectl pvecm host back \
-            NAME`. The operator then makes a new plan."
+            NAME`. pvecm-operator then makes a new plan."
     }
     RescueNotNeeded {
         means: "The plan adds a rescue link, but the members have a link that works.",
         prevents: "The hosts would change corosync.conf without agreeing on the result.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     RescueChangesMore {
         means: "The plan adds a rescue link, and also changes or removes other settings.",
         prevents: "The hosts load the file at different times, and would run with different \
             nodes, votes or ciphers.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     RecoveryNotNeeded {
         means: "The plan recovers lost quorum, but the remaining members are quorate or have \
             enough votes to be.",
         prevents: "After a needless recovery, two partitions can both have a majority, and each \
             starts the other's guests.",
-        act: "No action is needed. The operator makes a new plan, which removes dead nodes one \
+        act: "No action is needed. pvecm-operator makes a new plan, which removes dead nodes one \
             at a time."
     }
     WitnessMayVote {
@@ -376,7 +376,7 @@ pages! { Refusal:
         prevents: "A partition that is still running would be left out, and both sides would act \
             as the cluster. With a dead node still listed, the next reload would lose quorum \
             again.",
-        act: "This is a bug in the operator. Report it with the output of `kubectl pvecm plan \
+        act: "This is a bug in pvecm-operator. Report it with the output of `kubectl pvecm plan \
             CLUSTER -o yaml`."
     }
     StorageShared {
@@ -394,7 +394,7 @@ pages! { Refusal:
         prevents: "One vote is already missing. After another vote change or stop, one more \
             failure would cost quorum. With an old key or transport, the away member would find no \
             peers when it returns.",
-        act: "The operator waits until the machine returns. If it never will, declare it dead with \
+        act: "pvecm-operator waits until the machine returns. If it never will, declare it dead with \
             `kubectl pvecm host dead NAME --because REASON`."
     }
     NotBuried {
@@ -430,28 +430,28 @@ pages! { Refusal:
             still in the nodelist or there is no record of its removal (tombstone).",
         prevents: "A member without its directory in /etc/pve loses its certificates and its \
             guests.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     RestartMissing {
         means: "A planned stage changes a setting that corosync reads only at start, but a member \
             is not restarted afterwards.",
         prevents: "The member would use the old value while its file and cmap show the new one. \
             Its next boot would switch the setting on that host alone.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     StopMissing {
         means: "A planned stage changes a setting that requires stopping corosync on all members, \
             but only reloads corosync.",
         prevents: "A reload keeps the old value. The first host to reboot would start with the new \
             one and might be isolated.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     OutageNotNeeded {
         means: "A planned stage stops corosync on all members for a change that does not require \
             it.",
         prevents: "/etc/pve would be read-only for all guests, and high availability would have no \
             quorum, for no reason.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     OldTransport {
         means: "A plan changes more than the transport of a cluster that runs on udp or udpu.",
@@ -464,35 +464,35 @@ pages! { Refusal:
         means: "A planned stage changes to a transport that the spec does not request.",
         prevents: "All members would be stopped for an unwanted change. udp and udpu also have no \
             encryption and only one link.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     RiskHidden {
         means: "A planned stage stops corosync, or changes the encryption or the authkey, but \
             declares a lower risk level than that has.",
         prevents: "The change would start automatically although the rollout policy requires \
             approval.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     DatacenterHalf {
         means: "A planned stage that edits datacenter.cfg gives the members different edits or \
             other actions too, or the plan has two such stages.",
         prevents: "A host that derives a different file would confirm the wrong content, or cause \
             a rollback on all hosts.",
-        act: "This is a bug in the operator. Please report it."
+        act: "This is a bug in pvecm-operator. Please report it."
     }
     DatacenterReplaced {
         means: "A member's datacenter.cfg is not the file that the plan starts from, or the member \
             has not reported it.",
         prevents: "A recent edit, for example from the web interface, would be silently \
             overwritten.",
-        act: "No action is needed. The operator makes a plan for the current file."
+        act: "No action is needed. pvecm-operator makes a plan for the current file."
     }
     DatacenterUnwanted {
         means: "A planned stage changes a line of datacenter.cfg that the spec does not manage, or \
             sets it to a value that differs from the spec.",
         prevents: "Guest memory, which contains passwords and keys, would be sent unencrypted or \
             over an unintended network.",
-        act: "This is a bug in the operator. Report it with the condition's message."
+        act: "This is a bug in pvecm-operator. Report it with the condition's message."
     }
     TransferAddress {
         means: "A member does not have exactly one address in the migration or replication \
@@ -500,7 +500,7 @@ pages! { Refusal:
         prevents: "Proxmox VE needs exactly one address per node in that network. No guest could \
             be migrated to or from the node, even to evacuate a failing host.",
         act: "Give every node exactly one address in that network, or choose another network in \
-            the spec. The operator then makes a new plan."
+            the spec. pvecm-operator then makes a new plan."
     }
     DeviceCasts {
         means: "A planned stage adds, changes or removes the QDevice while corosync-qdevice runs \
@@ -518,7 +518,7 @@ pages! { Refusal:
         prevents: "corosync accepts this without an error. If corosync-qdevice then fails to \
             start, its votes are always missing, and a two-node cluster loses quorum at the first \
             failure.",
-        act: "This is a bug in the operator. Report it with the condition's message."
+        act: "This is a bug in pvecm-operator. Report it with the condition's message."
     }
     DeviceUnwanted {
         means: "A planned stage configures a QDevice with an address or an algorithm that does not \

@@ -17,7 +17,7 @@ use crate::{
     backup, forward, init, installation, logins, manifests, page, restore, services, status,
 };
 
-/// Manage the Kubernetes API server and the operator on this machine.
+/// Manage the server on this machine.
 ///
 /// The settings are in /etc/pvecm-server/config.yaml. `systemctl restart pvecm-server` applies
 /// them and restarts all services.
@@ -30,9 +30,10 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Create the settings, keys, certificates and kubeconfig that are missing.
+    /// Create the settings, keys and certificates that are missing.
     ///
     /// The package runs this. Running it again is harmless, and checks the settings.
+    #[command(after_help = "Example: pvecmctl server init")]
     Init {
         /// Also issue new certificates. Only for the unit, because running services keep the old
         /// ones and would no longer be restarted in time.
@@ -42,6 +43,7 @@ enum Command {
     /// Check the services, the certificates and the backups.
     ///
     /// The exit code is 0 if all is well, 1 if something is wrong, and 2 if the check cannot run.
+    #[command(after_help = "Example: pvecmctl server status")]
     Status {
         /// Wait up to this long for all checks to pass.
         #[arg(long, value_name = "SECONDS", default_value_t = 0)]
@@ -50,26 +52,32 @@ enum Command {
     /// Print a kubeconfig with full permissions for another machine.
     ///
     /// It is valid for a year, and cannot be revoked without replacing all keys.
+    #[command(after_help = "Example: pvecmctl server kubeconfig --user anna")]
     Kubeconfig {
         /// The user name in the certificate.
         #[arg(long, default_value = "admin", value_parser = NonEmptyStringValueParser::new())]
         user: String,
     },
     /// Print a link that logs one browser in to the web page.
+    #[command(after_help = "Example: pvecmctl login anna --read-only")]
     Login(logins::Args),
     /// List the logins of the web page, and all other bootstrap tokens.
+    #[command(after_help = "Example: pvecmctl logins")]
     Logins,
     /// End logins of the web page at once.
+    #[command(after_help = "Example: pvecmctl revoke anna")]
     Revoke {
         /// The ID of one login or bootstrap token, or a name for all of its logins.
         login: String,
     },
-    /// Save the objects, keys and settings in one file, and print its path.
+    /// Save the data, keys and settings in one file, and print its path.
+    #[command(after_help = "Example: pvecmctl server backup")]
     Backup {
         /// A new file. Default: one in /var/backups/pvecm-server, where the oldest are deleted.
         file: Option<PathBuf>,
     },
-    /// Replace the objects, keys and settings with those of a backup.
+    /// Replace the data, keys and settings with those of a backup.
+    #[command(after_help = "Example: pvecmctl server restore backup.tar.gz")]
     Restore {
         /// The backup.
         file: PathBuf,
@@ -80,6 +88,7 @@ enum Command {
     /// Renew the certificates and restart the server, if they expire within 90 days.
     ///
     /// A timer runs this daily. Every start of the server also renews them.
+    #[command(after_help = "Example: pvecmctl server renew")]
     Renew,
     /// Run a component. For the units.
     #[command(hide = true)]
@@ -162,9 +171,10 @@ mod tests {
 
     #[test]
     fn pvecmctl_has_the_servers_commands_and_runs_their_advice() {
-        use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed};
+        use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed, assert_short_help};
 
         assert_listed(Target::Server, &Cli::command(), &[]);
+        assert_short_help(&Cli::command(), &[]);
         assert!(assert_advice_runs(Target::Server, &Cli::command()) > 10);
     }
 

@@ -85,7 +85,7 @@ fn keeps_a_manual_edit_made_while_waiting_for_the_lock() {
     let failed = block_on(write(&fake.host(), &pending));
     assert_eq!(
         failed.unwrap_err().to_string(),
-        "/etc/pve/datacenter.cfg was changed outside the operator"
+        "/etc/pve/datacenter.cfg was changed outside pvecm-operator"
     );
     assert_eq!(file(&fake), BY_HAND);
     fake.world().datacenter = NEW.into();

@@ -107,7 +107,7 @@ pub fn refuse_old_agents(
         if !old.is_empty() {
             let message = format!(
                 "{}: requires the agent feature {} on every host; upgrade the CRDs if they are \
-                 older than the operator, and pvecm-agent on {}",
+                 older than pvecm-operator, and pvecm-agent on {}",
                 plan.summary,
                 feature.name(),
                 old.join(", ")
@@ -162,7 +162,7 @@ pub fn refuse_separated(
     }
     let cure = Field::of_cluster(format!("nodes[{}]", node.name)).remove();
     let message = format!(
-        "{} was made standalone manually; {STEP}, and the operator cleans up \
+        "{} was made standalone manually; {STEP}, and pvecm-operator cleans up \
          the cluster's side",
         node.host
     );

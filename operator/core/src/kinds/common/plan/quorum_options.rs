@@ -63,7 +63,7 @@ fn refuse_except(
     let options = unknown(baseline, |name| name == b"device" || is_removed(name));
     let manual = (!options.is_empty()).then(|| {
         format!(
-            "corosync.conf has {} in `quorum`, with which the operator cannot count the votes \
+            "corosync.conf has {} in `quorum`, with which pvecm-operator cannot count the votes \
              during this change; edit /etc/pve/corosync.conf to remove that, and raise \
              `config_version`",
             quoted(&options)
@@ -119,7 +119,7 @@ fn refuse_loss_of_quorum(builder: &PlanBuilder<'_>, options: &str) -> Result<(),
         let advice = if builder.context().baseline.stopped().next().is_some() {
             "start corosync on the node that is to leave, or declare it dead if it is lost"
         } else {
-            "run `pvecm delnode` for the node that is not running, and the operator joins it as a \
+            "run `pvecm delnode` for the node that is not running, and pvecm-operator joins it as a \
              new node"
         };
         let message = format!(

@@ -121,7 +121,7 @@ pub fn remarks(situation: Situation<'_>) -> Vec<String> {
         left.filter_map(|member| configs.foreign_or_invalid(&desired.name, member));
     let remark = |why: Obstacle| {
         format!(
-            "{}; the host is no longer in the nodelist, so the operator ignores it; correct or \
+            "{}; the host is no longer in the nodelist, so pvecm-operator ignores it; correct or \
              remove the file",
             why.message
         )
@@ -144,8 +144,8 @@ fn refuse_unlisted<'a>(
     }
     let names = names.join(", ");
     let message = format!(
-        "the cluster has unmanaged members: {names}; add them to the spec with a PveHost each, or \
-         remove them by hand (the operator only removes nodes that it has managed)"
+        "the cluster has unmanaged members: {names}; enrol them and add them to the spec, or \
+         remove them by hand (pvecm-operator only removes nodes that it has managed)"
     );
     Obstacle::stop(Blocker::MemberNotManaged, message)
 }
