@@ -45,11 +45,12 @@ begin_task() {
     is_vm || type=$2
     read -r -a status </proc/$$/stat
     printf -v upid 'UPID:%s:%08X:%08X:%08X:%s:%s:root@pam:' "$HOST" $$ "${status[21]}" "$EPOCHSECONDS" "$type" "$id"
+    [[ -d ${TASK_INDEX%/*} ]] || mkdir -p "${TASK_INDEX%/*}"
+    printf '%s 0\n' "$upid" >>"${TASK_INDEX%/*}/active"
 }
 
 # Records the result $1, if a task has begun.
 end_task() {
     [[ -n $upid ]] || return 0
-    [[ -d ${TASK_INDEX%/*} ]] || mkdir -p "${TASK_INDEX%/*}"
     printf '%s %08X %s\n' "$upid" "$EPOCHSECONDS" "$1" >>"$TASK_INDEX"
 }

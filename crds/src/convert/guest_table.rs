@@ -25,6 +25,7 @@ pub(super) fn guest_report(table: &HostGuestTable) -> GuestReport {
             containers: ids_to_core(&node.containers),
             started_at_boot: ids_to_core(&node.started_at_boot),
             started_by_ha: ids_to_core(&node.started_by_ha),
+            in_backup: ids_to_core(&node.in_backup),
             needs: node.needs.iter().map(need).collect(),
         };
         (node.name.clone(), guests)
@@ -49,6 +50,7 @@ impl From<&GuestReport> for HostGuestTable {
             containers: ids_from_core(&node.containers),
             started_at_boot: ids_from_core(&node.started_at_boot),
             started_by_ha: ids_from_core(&node.started_by_ha),
+            in_backup: ids_from_core(&node.in_backup),
             needs: node.needs.iter().map(need).collect(),
         };
         // A part of the list would make the other bridges look missing.

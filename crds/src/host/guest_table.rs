@@ -43,6 +43,10 @@ pub struct NodeGuests {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub started_by_ha: Vec<i32>,
+    /// The virtual machines with the lock of a backup. It starts a process for one that is stopped.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub in_backup: Vec<i32>,
     /// What limits the nodes on which they start.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]

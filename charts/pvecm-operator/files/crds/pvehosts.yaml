@@ -1689,6 +1689,15 @@ spec:
                                 type: integer
                               maxItems: 4096
                               type: array
+                            inBackup:
+                              description: The virtual machines with the lock of a backup. It starts a process for one that is stopped.
+                              items:
+                                format: int32
+                                maximum: 2147483647.0
+                                minimum: 1.0
+                                type: integer
+                              maxItems: 4096
+                              type: array
                             name:
                               description: The node's name.
                               maxLength: 64

@@ -36,7 +36,8 @@ fn a_skipped_guest_stops_the_run_before_the_command(lab: &Lab) -> Result<()> {
     )?;
     lab.host("w1")?.sh("test ! -e ran-on-n2")?;
     lab.host("n2")?.sh("qm unlock 100")?;
-    let resumed = expect(lab, &format!("maintenance each --resume {each}"), 0, &["are done"])?;
+    let resumed =
+        expect(lab, &format!("maintenance each --resume --nodes n2 {each}"), 0, &["are done"])?;
     ensure!(!resumed.contains("Still off"), "{resumed}");
     lab.host("w1")?.sh("test -e ran-on-n2")?;
     lab.host("n3")?.sh("qm status 100 | grep running; pct status 101 | grep running").map(drop)
@@ -55,7 +56,9 @@ fn the_last_node_is_awaited_with_its_guest_and_its_osd(lab: &Lab) -> Result<()> 
     n3.sh("test -e ceph/noout")?;
     let named = ["guest 103 does not run, and Ceph's osd.2 is not up", "--without 103,osd.2"];
     expect(lab, &format!("maintenance each --resume --timeout 3s {REBOOT}"), 1, &named)?;
-    expect(lab, "maintenance begin n1", 1, &["n3 is not back"])?;
+    for node in ["n1", "n3"] {
+        expect(lab, &format!("maintenance begin {node}"), 1, &["n3 is not back"])?;
+    }
     n3.sh("systemctl start ceph-osd@2; qm unlock 103; qm start 103")?;
     let start = "pvenode startall --force 1 --vms 100,101,104";
     expect(lab, &format!("maintenance each --resume {REBOOT}"), 0, &["are done", "On n3", start])?;
@@ -98,8 +101,28 @@ fn kubectl_gets_the_same_checks_and_the_plan_names_what_ha_cannot_move() -> Resu
         wait_for_plan(&lab, &format!("--ha {REBOOT}"), why)?;
     }
     expect(&lab, "maintenance begin n2 --ha", 1, &["n2 must not go down", rule])?;
+    expect(&lab, &format!("maintenance each --nodes n2 --ha {REBOOT}"), 1, &[rule, "leave out"])?;
     // The processes have never had that hardware.
     n2.sh("for id in 201 202; do echo 'cores: 1' > /etc/pve/qemu-server/$id.conf; done").map(drop)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_backup_is_not_aborted_and_the_guests_of_ha_return() -> Result<()> {
+    let lab = site::up(Options::scenario("comeback-ha"), &HOSTS)?;
+    ha::install(&lab)?;
+    let n2 = lab.host("n2")?;
+    ha::add_guest(&n2, 200)?;
+    n2.sh("qm create 100; qm start 100
+        systemd-run --unit=backup --setenv=STANDIN_TASK_SECONDS=40 vzdump 100")?;
+    wait_for(&lab, "n2", "grep 'lock: backup' /etc/pve/qemu-server/100.conf")?;
+    expect(&lab, "maintenance begin n2", 1, &["n2 runs a backup"])?;
+    let each = format!("maintenance each --nodes n2 --ha --timeout 4m {DRAIN} {REBOOT}");
+    let rebooted =
+        with_reboots(&lab, Duration::ZERO, || expect(&lab, &each, 0, &["are done"]).map(drop))?;
+    ensure!(rebooted == ["n2"], "{rebooted:?}");
+    n2.sh("grep ':vzdump:100:.* OK' /var/log/pve/tasks/index; qm status 200 | grep running")?;
+    lab.host("n3")?.sh("qm status 100 | grep running").map(drop)
 }
 
 #[test]

@@ -104,6 +104,16 @@ impl RealGuests {
         Ok(process.filter(|_| is_own))
     }
 
+    /// The types of the running tasks that may lock a guest.
+    fn tasks(&self) -> io::Result<Vec<String>> {
+        let active = read_optional(&self.root.join(TASK_LISTS[2]))?.unwrap_or_default();
+        let active = String::from_utf8_lossy(&active);
+        // The line of a killed task stays until another task begins.
+        let unfinished = active.lines().filter_map(unfinished_task);
+        let running = unfinished.filter(|(pid, _)| !matches!(self.process(*pid), Ok(None)));
+        Ok(running.map(|(_, kind)| kind.to_owned()).collect())
+    }
+
     /// The monitor of each running container listens on an abstract socket that is named after it.
     fn containers(&self) -> io::Result<BTreeSet<u32>> {
         let mut running = BTreeSet::new();
@@ -130,12 +140,12 @@ fn destruction(line: &str) -> Option<(u32, i64)> {
     Some((id.parse().ok()?, i64::from_str_radix(started, 16).ok()?)).filter(|_| has_succeeded)
 }
 
-/// The process of a task that may lock a guest, unless the line has the task's end.
-fn unfinished_task(line: &str) -> Option<u32> {
+/// The process and the type of a task that may lock a guest, unless the line has the task's end.
+fn unfinished_task(line: &str) -> Option<(u32, &str)> {
     let fields: Vec<&str> = line.splitn(8, ':').collect();
     let [_, _, pid, _, _, kind, _, rest] = fields[..] else { return None };
     let is_open = rest.split_whitespace().count() <= 2 && !CONSOLES.contains(&kind);
-    u32::from_str_radix(pid, 16).ok().filter(|_| is_open)
+    Some((u32::from_str_radix(pid, 16).ok()?, kind)).filter(|_| is_open)
 }
 
 /// `qm` names the cause between a general first line and its usage.
@@ -178,10 +188,11 @@ impl Guests for RealGuests {
     }
 
     fn may_run_task(&self) -> bool {
-        let Ok(active) = read_optional(&self.root.join(TASK_LISTS[2])) else { return true };
-        let active = String::from_utf8_lossy(&active.unwrap_or_default()).into_owned();
-        // The line of a killed task stays until another task begins.
-        active.lines().filter_map(unfinished_task).any(|pid| !matches!(self.process(pid), Ok(None)))
+        !self.tasks().is_ok_and(|tasks| tasks.is_empty())
+    }
+
+    fn running_tasks(&self) -> Vec<String> {
+        self.tasks().unwrap_or_default()
     }
 
     fn set_guest(&self, set: &SetCommand, address: Option<IpAddr>) -> io::Result<()> {

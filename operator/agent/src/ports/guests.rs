@@ -20,6 +20,10 @@ pub trait Guests: Send + Sync {
     fn may_run_task(&self) -> bool {
         true
     }
+    /// The types of the tasks that run on this node, such as `vzdump`.
+    fn running_tasks(&self) -> Vec<String> {
+        Vec::new()
+    }
     /// Runs the command on this node, or over SSH on the node with this address. May take half a minute.
     fn set_guest(&self, command: &SetCommand, address: Option<IpAddr>) -> io::Result<()>;
     /// The output of `pvesm list` for a storage, in the same two ways. May take half a minute.

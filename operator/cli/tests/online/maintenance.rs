@@ -196,6 +196,22 @@ fn a_drain_that_fails_or_leaves_a_guest_keeps_the_command_from_running() {
 }
 
 #[test]
+fn a_stopped_run_is_resumed_with_its_own_command_line_and_no_further_step() {
+    fn resume(plugin: &Plugin, line: &str, flags: &str) -> Output {
+        assert!(plugin.run(line).stderr.contains("--resume after `each`"));
+        plugin.install("ssh", "echo rebooted");
+        plugin.run(&line.replace("each", &format!("each {flags}")))
+    }
+    let arguments = "--nodes n1 -- ssh {} reboot";
+    let same = |plugin: &Plugin, line: &str| resume(plugin, line, "--resume");
+    let (output, is_held) = each_by(same, Node::StaysUp, "exit 1", arguments);
+    assert!(!is_held && output.success().contains("rebooted"));
+    let with_ha = |plugin: &Plugin, line: &str| resume(plugin, line, "--resume --ha");
+    let (output, is_held) = each_by(with_ha, Node::StaysUp, "exit 1", arguments);
+    assert!(is_held && output.stderr.contains("has begun without --ha"), "{output:?}");
+}
+
+#[test]
 fn noout_is_requested_only_after_its_own_question_or_with_its_flag() {
     let requests = |run: fn(&Plugin, &str) -> Output, flags: &str| {
         let arguments = format!("--nodes n1 {flags} -- ssh {{}} reboot");

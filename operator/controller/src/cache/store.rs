@@ -6,6 +6,7 @@ use std::sync::Arc;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::ResourceExt;
 use kube::runtime::watcher::Event;
+use pvecm_crds::maintenance::NODE_ANNOTATION;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, decode};
 
 use super::compressed::{Cacheable, CompressedCache, Mark};
@@ -140,12 +141,14 @@ impl Cacheable for PveCluster {
     /// A status update counts too, although the operator wrote it. A reconcile that ran before the
     /// update was cached compared with an older status, and may have skipped a needed write.
     fn is_news(&self, before: &Self) -> bool {
-        fn gist(cluster: &PveCluster) -> (Option<i64>, bool, Option<&str>) {
+        fn gist(cluster: &PveCluster) -> (Option<i64>, bool, Vec<(&String, &String)>) {
             let meta = &cluster.metadata;
-            (meta.generation, meta.deletion_timestamp.is_some(), cluster.maintenance_request())
+            // The options of a maintenance begin with the name of its request.
+            let annotations = meta.annotations.iter().flatten();
+            let maintenance = annotations.filter(|(key, _)| key.starts_with(NODE_ANNOTATION));
+            (meta.generation, meta.deletion_timestamp.is_some(), maintenance.collect())
         }
         gist(self) != gist(before)
-            || self.waived_in_maintenance() != before.waived_in_maintenance()
             || self.status != before.status
             || decode::check(self) != decode::check(before)
     }

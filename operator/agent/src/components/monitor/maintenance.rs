@@ -21,6 +21,18 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(10);
 const OSD_STARTS_WITHIN: Duration = Duration::from_mins(15);
 /// A server that stays silent for this long will not end the maintenance.
 const SERVER_RETURNS_WITHIN: Duration = Duration::from_hours(1);
+/// The types of the tasks that copy a guest's data, each with its name. A reboot would abort them.
+const LONG_TASKS: [(&str, &str); 9] = [
+    ("vzdump", "a backup"),
+    ("qmrestore", "a restore"),
+    ("vzrestore", "a restore"),
+    ("qmigrate", "a migration"),
+    ("vzmigrate", "a migration"),
+    ("qmmove", "a disk move"),
+    ("move_volume", "a disk move"),
+    ("qmclone", "a clone"),
+    ("vzclone", "a clone"),
+];
 
 /// What the operator wants from this node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -188,12 +200,18 @@ fn obstacle(host: &Host, task: MaintenanceTask, is_paused: bool) -> Option<Strin
         MaintenanceTask::Evacuate | MaintenanceTask::ReturnToHa if is_paused => {
             Some(format!("{name} is paused, so its agent gives HA no command"))
         }
-        MaintenanceTask::Check => None,
+        MaintenanceTask::Check => long_task(host, &name),
         MaintenanceTask::Evacuate => tell_ha(true),
         MaintenanceTask::Return => transition(),
         MaintenanceTask::ReturnToHa => transition().or_else(|| tell_ha(false)),
         _ => Some(format!("the agent of {name} is too old")),
     }
+}
+
+fn long_task(host: &Host, name: &str) -> Option<String> {
+    let running = host.guests.running_tasks();
+    let (_, task) = LONG_TASKS.iter().find(|(kind, _)| running.iter().any(|it| it == kind))?;
+    Some(format!("{name} runs {task}, which a reboot would abort; wait for its end, or stop it"))
 }
 
 /// The LRM reports the mode before the node is empty, so this waits for the resources themselves.
@@ -204,10 +222,12 @@ fn set_ha_mode(host: &Host, name: &str, now: &Evacuation, is_on: bool) -> Option
     {
         return Some(error.to_string());
     }
-    now.remaining
-        .first()
-        .filter(|_| is_on)
-        .map(|id| format!("HA has not moved {id} off {name} yet"))
+    if is_on {
+        return now.remaining.first().map(|id| format!("HA has not moved {id} off {name} yet"));
+    }
+    // The next node must not be emptied while this one cannot take guests, or its own are on their way.
+    (now.has_resources && now.is_unsettled)
+        .then(|| format!("HA has not moved its guests back to {name} yet"))
 }
 
 #[cfg(test)]
@@ -279,5 +299,11 @@ mod tests {
             [None, None, None]
         );
         assert_eq!(fake.world().health.maintenance_commands, ["enable n1", "disable n1"]);
+        let in_mode = r#"{"service_status": {"vm:100": {"node": "n2", "state": "started"}}, "node_status": {"n1": "maintenance"}}"#;
+        let returning =
+            r#"{"service_status": {"vm:100": {"node": "n2", "target": "n1", "state": "migrate"}}}"#;
+        for manager in [in_mode, returning] {
+            assert!(step(manager, "", false).unwrap().contains("back to n1"), "{manager}");
+        }
     }
 }

@@ -19,17 +19,19 @@ use crate::connection::{Connection, node_server};
 use crate::dialogue::user;
 use crate::exit::{Refusal, refuse};
 use crate::output::render::affected::guests_on;
-use crate::output::{self, Text, Tone};
+use crate::output::{self, Text, Tone, interruption};
 use crate::source::live::{self, ClusterSnapshot};
 
 const NOOUT_QUESTION: &str = "Set Ceph's flag noout on each node's OSDs until they are back?";
+/// At the end of the line, the option would become a word of the administrator's command.
+const RESUME: &str = "repeat the command with --resume after `each`";
 
 /// The arguments of `maintenance each`.
 #[derive(Debug, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub struct Args {
     /// These nodes, in this order. The node that this command runs on is always last [default: all].
-    #[arg(long, value_name = "NODE,...", value_delimiter = ',', conflicts_with = "resume")]
+    #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
     nodes: Vec<String>,
     /// Put each node into the maintenance mode of HA, and wait until HA has moved its guests.
     #[arg(long)]
@@ -190,10 +192,10 @@ fn plan(args: &Args, snapshot: &ClusterSnapshot, turns: &[Turn<'_>], has_osds: b
 fn require_no_other_run(args: &Args, cluster: &PveCluster) -> anyhow::Result<()> {
     match cluster.annotations().get(REMAINING) {
         Some(left) if !args.resume && !args.restart && left.is_empty() => refuse!(
-            "another run has not seen its last node return; to end that run, add --resume or --restart"
+            "another run has not seen its last node return; to end that run, add --resume or --restart after `each`"
         ),
         Some(left) if !args.resume && !args.restart => refuse!(
-            "another run has not ended (remaining: {left}); if it was interrupted, add --resume or --restart"
+            "another run has not ended (remaining: {left}); if it was interrupted, add --resume or --restart after `each`"
         ),
         _ => Ok(()),
     }
@@ -218,19 +220,25 @@ async fn take_turns(args: &Args, gate: &Gate, turns: &[Turn<'_>]) -> anyhow::Res
     };
     let kept =
         held.filter(|node| nodes.first().is_some_and(|first| first == node) && is_granted(node));
-    if let Some(node) = held.filter(|_| kept.is_none()) {
-        gate.end(node).await?;
+    let stops = |error: anyhow::Error| -> anyhow::Result<()> {
+        let why: Refusal = error.downcast()?;
+        refuse!("{why}. When that is fixed, {RESUME}.")
+    };
+    interruption::leaves(format!(
+        "the run has not ended. To go on, {RESUME}. To give a node's permission back, run `{}`",
+        gate.end_command()
+    ));
+    match held {
+        Some(node) if kept.is_some() => gate.keep(node, args.ha).await.or_else(stops)?,
+        Some(node) => gate.end(node).await.or_else(stops)?,
+        None => {}
     }
     for (at, turn) in turns.iter().enumerate() {
         // The earlier turns may have moved guests here, and a script has seen no plan.
         let effects = guests::effects(&gate.snapshot().await?, turn.node, args.leaving());
         effects.into_iter().try_for_each(output::say)?;
-        if let Err(error) =
-            turn.take(gate, kept == Some(&nodes[at]), args.ha, &nodes[at + 1..]).await
-        {
-            let why: Refusal = error.downcast()?;
-            refuse!("{why}. When that is fixed, run the command again with --resume.");
-        }
+        let has_permission = at == 0 && kept.is_some();
+        turn.take(gate, has_permission, args.ha, &nodes[at + 1..]).await.or_else(stops)?;
     }
     if turns.iter().any(|turn| turn.is_own) {
         own_node::forget()?;
@@ -246,6 +254,9 @@ fn nodes_in_order(args: &Args, cluster: &PveCluster) -> anyhow::Result<Vec<Strin
         _ if args.nodes.is_empty() => cluster.spec.nodes.iter().map(|it| it.name.clone()).collect(),
         _ => return Ok(args.nodes.clone()),
     };
+    if !args.nodes.is_empty() {
+        nodes.retain(|node| args.nodes.contains(node));
+    }
     let members = cluster.status.iter().flat_map(|status| &status.nodes);
     for absent in members.filter(|node| node.absence.is_some() && !node.online) {
         if let Some(at) = nodes.iter().position(|node| *node == absent.name) {

@@ -32,6 +32,12 @@ pub fn outlook(snapshot: &ClusterSnapshot, node: &str) -> Option<Outlook> {
     Outlook::new(&snapshot.guest_table(), node, &others)
 }
 
+/// The reasons for which HA's maintenance mode cannot empty a node, in the operator's words.
+pub fn obstacles_of_ha(snapshot: &ClusterSnapshot, node: &str) -> Vec<String> {
+    let unmovable = outlook(snapshot, node).into_iter().flat_map(|it| it.unmovable);
+    unmovable.filter(|it| it.is_certain).map(|it| it.message).collect()
+}
+
 /// The guests that run on a node, if that is known.
 pub fn running_on(snapshot: &ClusterSnapshot, node: &str) -> Option<BTreeSet<u32>> {
     let (host, _) = snapshot.hosts.iter().find(|(_, host)| live::node_name(host) == node)?;

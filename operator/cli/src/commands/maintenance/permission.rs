@@ -83,6 +83,11 @@ impl Gate {
         )
     }
 
+    /// The end of a message that leaves a node with the permission.
+    pub fn stays(&self, node: &str) -> String {
+        format!("{node} stays in maintenance until `{}`", self.end_command())
+    }
+
     /// Writes annotations, provided that the object from which `edit` has computed them is still current.
     pub async fn annotate(
         &self,
@@ -105,6 +110,10 @@ impl Gate {
         host_of(&snapshot.cluster.spec, node)?;
         let leaving = if moves_ha_guests { Leaving::ByHa } else { Leaving::Never };
         guests::effects(&snapshot, node, leaving).into_iter().for_each(output::note);
+        interruption::leaves(format!(
+            "{node} keeps its request to go down, and no change starts; end that with `{}`",
+            self.end_command()
+        ));
         self.begin(node, moves_ha_guests, Duration::ZERO).await?;
         output::say(format!("{node} may go down. Afterwards run `{}`", self.end_command()))
     }
@@ -117,7 +126,8 @@ impl Gate {
         moves_ha_guests: bool,
         patience: Duration,
     ) -> anyhow::Result<()> {
-        host_of(&self.cluster().await?.spec, node)?;
+        let snapshot = self.snapshot().await?;
+        host_of(&snapshot.cluster.spec, node)?;
         self.annotate(|cluster| match (cluster.maintenance_request(), cluster.maintenance()) {
             (Some(other), _) => {
                 refuse!(
@@ -125,8 +135,13 @@ impl Gate {
                     self.end_command()
                 )
             }
-            (None, Some(last)) if last.node != node && is_returning(last) => {
-                refuse!("{} is not back from its maintenance: {}", last.node, last.message)
+            (None, Some(last)) if is_returning(last) && (last.node != node || lacks_ceph(last)) => {
+                refuse!(
+                    "{} is not back from its maintenance: {}; to wait for it, run `{}`",
+                    last.node,
+                    last.message,
+                    self.end_command()
+                )
             }
             (None, _) => Ok(json!({
                 NODE_ANNOTATION: node,
@@ -137,34 +152,63 @@ impl Gate {
             })),
         })
         .await?;
-        interruption::leaves(format!(
-            "{node} keeps its request to go down, and no change starts; end that with `{}`",
-            self.end_command()
-        ));
         let began = Instant::now();
+        // These do not pass by themselves.
+        let of_ha = guests::obstacles_of_ha(&snapshot, node);
+        let is_final = |why: &String| began.elapsed() >= patience || of_ha.contains(why);
         let decided = self.follow(|now| match now.filter(|it| it.node == node)? {
             it if it.state == MaintenanceState::Granted => Some(Ok(())),
-            it => (it.state == MaintenanceState::Refused && began.elapsed() >= patience)
+            it => (it.state == MaintenanceState::Refused && is_final(&it.message))
                 .then(|| Err(Refusal(it.message.clone()))),
         });
         let Err(why) = decided.await? else { return self.mention_noout(node).await };
-        let is_of_ceph = self.is_ceph_objection(&why.0).await?;
+        let way_out = if of_ha.contains(&why.0) {
+            "; shut down what cannot move, or leave out --ha"
+        } else {
+            self.way_past_ceph(&why.0).await?
+        };
         self.withdraw(node).await?;
         // The next request must not find this answer.
         let is_answer = |it: &Maintenance| it.node == node && it.state == MaintenanceState::Refused;
         let is_gone = |cluster: &PveCluster| !cluster.maintenance().is_some_and(is_answer);
         wait::until(self.timeout, || self.editor.cluster(), is_gone).await?;
-        let way_out = if is_of_ceph { "; to go on anyway, pass --ignore-ceph" } else { "" };
         refuse!("{node} must not go down: {why}{way_out}")
     }
 
-    /// Whether the operator has passed on an agent's answer that Ceph objects.
-    async fn is_ceph_objection(&self, refusal: &str) -> anyhow::Result<bool> {
+    /// Goes on with a permission that was given earlier. It cannot get further steps afterwards.
+    pub async fn keep(&self, node: &str, moves_ha_guests: bool) -> anyhow::Result<()> {
+        let snapshot = self.snapshot().await?;
+        let lacked = match snapshot.cluster.maintenance() {
+            Some(held) if moves_ha_guests && !held.moves_ha_guests => Some("--ha"),
+            Some(held) if self.sets_noout && !held.sets_noout => {
+                guests::has_osds(&snapshot, node).then_some("--noout")
+            }
+            _ => None,
+        };
+        if let Some(option) = lacked {
+            refuse!(
+                "the maintenance of {node} has begun without {option}; end it first with `{}`",
+                self.end_command()
+            );
+        }
+        self.annotate(|_| Ok(json!({IGNORE_CEPH_ANNOTATION: self.ignores_ceph.then_some("true")})))
+            .await
+    }
+
+    /// The end of the message, if the operator has passed on an agent's report that Ceph objects.
+    async fn way_past_ceph(&self, refusal: &str) -> anyhow::Result<&'static str> {
         let snapshot = self.snapshot().await?;
         let reports =
             snapshot.hosts.values().filter_map(|host| host.status.as_ref()?.health.as_ref());
-        let mut answers = reports.filter_map(|health| health.maintenance.as_ref());
-        Ok(answers.any(|it| it.is_ceph_objection() && it.obstacle.as_deref() == Some(refusal)))
+        for health in reports {
+            let answer = health.maintenance.as_ref().filter(|it| it.is_ceph_objection());
+            let answered = answer.and_then(|it| it.obstacle.as_deref());
+            let later = health.maintenance_ceph.as_ref().and_then(|it| it.objection.as_deref());
+            if answered.or(later) == Some(refusal) {
+                return Ok("; to go on anyway, pass --ignore-ceph");
+            }
+        }
+        Ok("")
     }
 
     async fn mention_noout(&self, node: &str) -> anyhow::Result<()> {
@@ -186,15 +230,17 @@ impl Gate {
         Ok(())
     }
 
-    /// Waits until the operator would give the present permission again. Otherwise says why it would not.
-    pub async fn present_objection(&self) -> anyhow::Result<Option<Refusal>> {
+    /// Waits until the operator would give the present permission again.
+    pub async fn require_no_objection(&self, node: &str) -> anyhow::Result<()> {
         let decided = self.follow(|now| match now {
-            Some(it) if it.state == MaintenanceState::Granted => {
+            Some(it) if it.node == node && it.state == MaintenanceState::Granted => {
                 it.message.is_empty().then_some(Ok(()))
             }
             _ => Some(Err(Refusal("its maintenance was ended meanwhile".to_owned()))),
         });
-        Ok(decided.await?.err())
+        let Err(why) = decided.await? else { return Ok(()) };
+        let way_out = self.way_past_ceph(&why.0).await?;
+        refuse!("{node} must not go down now: {why}{way_out}")
     }
 
     /// Like [`Self::end`], for whichever node is in maintenance. The guests and daemons in `without` are
@@ -306,6 +352,11 @@ fn require_recorded(cluster: &PveCluster, names: &[String]) -> anyhow::Result<()
         ),
         None => Ok(()),
     }
+}
+
+/// Whether a daemon of Ceph is missing. The other entries are the IDs of guests.
+fn lacks_ceph(maintenance: &Maintenance) -> bool {
+    maintenance.missing.iter().any(|name| name.parse::<u32>().is_err())
 }
 
 const fn is_returning(maintenance: &Maintenance) -> bool {

@@ -5,7 +5,7 @@ use kube::Api;
 use pvecm_crds::{PveCluster, PveHost};
 use serde_json::json;
 
-use super::drain::drain;
+use super::drain::{drain, require_empty};
 use super::node_command::{ADDRESS, NodeCommand};
 use super::own_node;
 use super::permission::Gate;
@@ -44,6 +44,12 @@ impl Turn<'_> {
         run_state::note_guests(gate).await?;
         if let Some(command) = &self.drain {
             drain(gate, node, command).await?;
+        }
+        // A drain, or the pause before --resume, may take hours.
+        gate.require_no_objection(node).await?;
+        if self.drain.is_some() {
+            require_empty(gate, node).await?;
+            output::say(format!("{node}: no guest runs there"))?;
         }
         self.run_command(gate).await?;
         gate.annotate(|_| Ok(json!({REMAINING: later.join(",")}))).await?;

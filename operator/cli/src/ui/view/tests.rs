@@ -162,6 +162,33 @@ fn a_sentence_gets_its_capital_but_a_name_does_not() {
 }
 
 #[test]
+fn a_maintenance_shows_its_effects_before_and_what_is_missing_after() {
+    let connected = json!({"type": "Connected", "status": "True", "reason": "HeartbeatFresh",
+                           "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+    let n3 = json!({"metadata": {"name": "n3"}, "spec": {}, "status": {
+        "hostname": "n3", "conditions": [connected], "cluster": {"name": "prod", "uid": "u-1"},
+        "references": [{"kind": "CephService", "name": "osd.2"}],
+        "health": {"runningGuests": [100],
+                   "guestTable": {"nodes": [{"name": "n3", "guests": [100]}]}},
+    }});
+    let mut cluster = fake::reported("AsWanted", "Quorate");
+    cluster["status"]["maintenance"] = json!({"node": "n3", "state": "Returning",
+        "since": "2026-01-01T00:00:00Z", "message": "osd.2 is not up", "missing": ["osd.2"]});
+    assert!(status(&cluster, Powers::Act).contains("The maintenance of n3 has not ended"));
+    let hosts = [("n3".parse().unwrap(), serde_json::from_value(n3).unwrap())].into();
+    let cluster = serde_json::from_value(cluster).unwrap();
+    let snapshot = ClusterSnapshot { cluster, hosts, witness: None, changes: vec![] };
+    let id = ClusterId::of(&snapshot.cluster);
+    let buttons = Buttons { id: &id, cluster: &snapshot.cluster, powers: Powers::Act };
+    let form = |action: Action| actions::form(buttons, &snapshot, &action).into_string();
+    let begin = |node| form(Action::from(Kind::BeginMaintenance).with("node", node));
+    let html = begin("n3");
+    assert!(html.contains("guest 100 would stay off") && html.contains("flag noout"), "{html}");
+    assert!(!begin("n2").contains("flag noout"));
+    assert!(form(Kind::EndMaintenance.into()).contains("Go on without osd.2"));
+}
+
+#[test]
 fn a_form_keeps_its_input_and_a_chosen_network_replaces_the_typed_one() {
     let user = User { powers: Powers::Act, run: None, has_other_clusters: false };
     let form = |shared: &str| {

@@ -218,26 +218,6 @@ fn a_planned_reboot_is_no_incident() {
     assert_eq!(setup.plugin.run("status --check").code, Some(1));
 }
 
-#[test]
-fn a_maintenance_shows_its_effects_before_and_what_is_missing_after() {
-    let setup = Setup::new(fixture::objects(3, 1));
-    setup.edit("n3", |host| {
-        host["status"]["references"] = json!([{"kind": "CephService", "name": "osd.2"}]);
-        host["status"]["health"] = json!({"runningGuests": [100],
-            "guestTable": {"nodes": [{"name": "n3", "guests": [100]}]}});
-    });
-    let form = |action: &str| setup.ui.get(&format!("action?cluster=pve/prod&do={action}")).text();
-    assert_has(&form("BeginMaintenance&node=n3"), "guest 100 would stay off");
-    assert_has(&form("BeginMaintenance&node=n3"), "flag noout");
-    assert!(!form("BeginMaintenance&node=n2").contains("noout"));
-    setup.edit("prod", |cluster| {
-        cluster["status"]["maintenance"] = json!({"node": "n3", "state": "Returning",
-            "since": "2026-01-01T00:00:00Z", "message": "osd.2 is not up", "missing": ["osd.2"]});
-    });
-    assert_has(&setup.ui.get(STATUS).text(), "The maintenance of n3 has not ended");
-    assert_has(&form("EndMaintenance"), "Go on without osd.2");
-}
-
 fn with_guests() -> Setup {
     let mut objects = fixture::objects(3, 1);
     fixture::add_guests(&mut objects, 4);

@@ -90,6 +90,9 @@ impl<'a> Placement<'a> {
             None if config.starts_at_boot() => _ = guests.started_at_boot.insert(id),
             Some(_) | None => {}
         }
+        if !is_container && config.lock() == Some("backup") {
+            guests.in_backup.insert(id);
+        }
         if let Some(lock) = config.lock().filter(|lock| !LASTING_LOCKS.contains(lock)) {
             guests.add_need(Need::new(NeedKind::Lock, lock), id);
         }

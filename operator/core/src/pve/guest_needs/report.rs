@@ -67,6 +67,8 @@ pub struct NodeGuests {
     pub started_at_boot: BTreeSet<u32>,
     /// Those that HA keeps running.
     pub started_by_ha: BTreeSet<u32>,
+    /// The virtual machines with the lock of a backup. It starts a process for one that is stopped.
+    pub in_backup: BTreeSet<u32>,
     /// Each need with the guests that have it.
     pub needs: BTreeMap<Need, BTreeSet<u32>>,
 }

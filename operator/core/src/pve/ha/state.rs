@@ -123,4 +123,7 @@ pub struct Evacuation {
     pub is_requested: bool,
     /// The HA resources that run on the node or move to it.
     pub remaining: Vec<String>,
+    /// Whether the CRM still lists the node in that mode, or moves a resource to it.
+    #[doc(hidden)]
+    pub is_unsettled: bool,
 }

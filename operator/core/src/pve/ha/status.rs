@@ -136,7 +136,9 @@ impl<'a> Status<'a> {
             .next_back();
         let is_requested =
             self.manager.node_request.get(node).is_some_and(|it| it.contains_key("maintenance"));
+        let has_arrival = services.values().any(|it| it.target.as_ref() == Some(node));
         Evacuation {
+            is_unsettled: has_arrival || self.node_state(node) == Some("maintenance"),
             has_resources: !services.is_empty(),
             is_requested: queued.map_or(is_requested, |verb| verb == "enable"),
             remaining: services

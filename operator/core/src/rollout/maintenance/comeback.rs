@@ -69,9 +69,10 @@ impl Comeback {
     pub(super) fn record(&self, node: &str, now_secs: i64) -> RunningBefore {
         let guests = self.nodes.get(node).and_then(|it| it.running.clone()).unwrap_or_default();
         let outlook = Outlook::new(&self.table, node, &[]).unwrap_or_default();
+        let elsewhere = &self.running() - &guests;
         RunningBefore {
             staying_off: &guests - &outlook.restarted,
-            other_guests: &self.running() - &guests,
+            other_guests: &elsewhere - &self.table.in_backup(),
             guests,
             ceph_daemons: self.ceph.as_ref().and_then(|it| it.daemons.clone()).unwrap_or_default(),
             at_secs: now_secs,
@@ -150,7 +151,7 @@ impl Comeback {
         awaited.filter(|id| !self.waived.contains(&id.to_string())).collect()
     }
 
-    fn missing_daemons(&self) -> Vec<String> {
+    pub(super) fn missing_daemons(&self) -> Vec<String> {
         let awaited = self.before.as_ref().map(|before| &before.ceph_daemons - &self.waived);
         let Some(awaited) = awaited.filter(|it| !it.is_empty() && !self.waived.contains(CEPH))
         else {

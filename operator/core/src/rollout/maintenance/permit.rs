@@ -68,8 +68,7 @@ impl Judge<'_> {
             Granted | Evacuating => Some((Returning, String::new())),
             Returning | Overdue => {
                 let why = self.absence(held)?;
-                // A node that has not returned may go down again, for its repair.
-                if is_requested && self.standing.objection(&held.node, self.open_change).is_none() {
+                if is_requested && self.may_go_down_again(held) {
                     return Some((Granted, String::new()));
                 }
                 let is_late =
@@ -77,6 +76,14 @@ impl Judge<'_> {
                 Some((if is_late { Overdue } else { Returning }, why))
             }
         }
+    }
+
+    /// A node that has not returned may go down again, for its repair. Ceph is not asked for that. So a
+    /// node that is up must wait for Ceph's daemons: its OSDs may have the last copies of some data.
+    fn may_go_down_again(&self, held: &Permission) -> bool {
+        let Maintenance { answer, comeback, .. } = self.maintenance;
+        let lacks_daemons = *answer == Some(Answer::Done) && !comeback.missing_daemons().is_empty();
+        !lacks_daemons && self.standing.objection(&held.node, self.open_change).is_none()
     }
 
     /// Why the permission would not be given now. It stays, because the node may be going down. But

@@ -72,6 +72,7 @@ impl Case {
     }
 
     /// n1 runs 100 with `onboot`, 101 without, and 102 under HA with these needs. n2 runs 200.
+    /// Guest 201 has the lock of a backup.
     fn with_guests(needs: &[Need]) -> Self {
         let mut case = Self::of(3);
         case.place("n1", &[100, 101, 102], &[100, 101, 102]);
@@ -80,6 +81,7 @@ impl Case {
             guests: [100, 101, 102].into(),
             started_at_boot: [100].into(),
             started_by_ha: [102].into(),
+            in_backup: [201].into(),
             needs: needs.iter().map(|need| (need.clone(), [102].into())).collect(),
             ..guest_needs::NodeGuests::default()
         };
@@ -245,6 +247,22 @@ fn a_stop_on_another_node_that_is_reported_late_is_not_blamed_on_the_maintenance
     case.now_secs += 9;
     case.place("n2", &[200], &[]).step();
     assert_eq!(case.reboot().settled(), "");
+}
+
+#[test]
+fn the_process_of_a_backup_is_not_awaited() {
+    let mut case = Case::with_guests(&[]);
+    case.place("n2", &[200, 201], &[200, 201]).reboot();
+    assert_eq!(case.place("n2", &[200, 201], &[200]).settled(), "");
+}
+
+#[test]
+fn a_node_does_not_go_down_again_while_ceph_lacks_a_daemon() {
+    let mut case = Case::of(3);
+    case.ceph(Some(&["osd.0", "osd.1"])).reboot().ceph(Some(&["osd.0"])).settled();
+    assert_eq!(case.request(Some("n1")).settled(), "n1 Returning Ceph's osd.1 is not up");
+    case.answer = not_done("n1 is starting");
+    assert_eq!(case.settled(), "n1 Granted", "a boot that hangs is repaired by another");
 }
 
 #[test]

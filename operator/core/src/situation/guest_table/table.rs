@@ -73,6 +73,11 @@ impl GuestTable {
         Some(siblings.guests.iter().map(row).collect())
     }
 
+    /// The virtual machines whose process may only serve a backup.
+    pub(crate) fn in_backup(&self) -> BTreeSet<u32> {
+        self.nodes.values().flat_map(|node| &node.in_backup).copied().collect()
+    }
+
     /// The nodes that have a guest with this need.
     pub(super) fn nodes_with<'a>(&'a self, need: &'a Need) -> impl Iterator<Item = &'a str> {
         let nodes = self.nodes.iter().filter(|(_, guests)| guests.needs.contains_key(need));

@@ -129,6 +129,12 @@ fn onboot_counts_only_for_a_guest_that_ha_does_not_manage() {
 }
 
 #[test]
+fn only_the_lock_of_a_backup_marks_a_guest_as_being_backed_up() {
+    assert_eq!(table("lock: backup", &[]).in_backup(), [100].into());
+    assert!(table("lock: migrate", &[]).in_backup().is_empty());
+}
+
+#[test]
 fn a_report_marks_what_it_has_no_room_for() {
     let files = PlacementFiles::default();
     let placement = Placement::new(&files);
