@@ -47,6 +47,13 @@ impl Need {
         Self { nodes: nodes.into_iter().map(str::to_owned).collect(), ..self }
     }
 
+    /// Whether the API accepts it. A hand-edited file can have any name, and one need that is too
+    /// long would make the API server refuse the host's whole status.
+    fn is_reportable(&self) -> bool {
+        let has_short_nodes = self.nodes.iter().all(|node| node.len() <= 72);
+        self.name.len() <= 256 && self.nodes.len() <= 64 && has_short_nodes
+    }
+
     /// The priority of a listed node.
     pub(crate) fn priority(&self, node: &str) -> Option<u32> {
         self.nodes.iter().find_map(|entry| {
@@ -122,7 +129,8 @@ impl GuestReport {
         let mut needs = known.clone().count();
         let mut mentions: usize = known.map(BTreeSet::len).sum();
         for (need, ids) in std::mem::take(&mut guests.needs) {
-            let fits = needs < Self::MOST_NEEDS && mentions + ids.len() <= Self::MOST_MENTIONS;
+            let has_room = needs < Self::MOST_NEEDS && mentions + ids.len() <= Self::MOST_MENTIONS;
+            let fits = has_room && need.is_reportable();
             let need = if fits { need } else { Need::new(NeedKind::Unknown, "") };
             if fits {
                 needs += 1;

@@ -154,6 +154,21 @@ fn a_report_marks_what_it_has_no_room_for() {
 }
 
 #[test]
+fn a_need_that_the_api_would_refuse_is_unknown() {
+    let long = "x".repeat(300);
+    let many: Vec<String> = (0..65).map(|number| format!("n{number}")).collect();
+    for (config, nodes) in [
+        (format!("ide2: thin:iso/{long}.iso"), "n2".to_owned()),
+        ("scsi0: odd:a".to_owned(), long),
+        ("scsi0: odd:a".to_owned(), many.join(",")),
+    ] {
+        let storages = format!("{STORAGES}\nrbd: odd\n\tnodes {nodes}\n");
+        let fate = fate(&config, &[(ReferenceKind::Storage, &storages)]);
+        assert!(fate.ends_with("the agent has not reported every need"), "{fate}");
+    }
+}
+
+#[test]
 fn a_thousand_guests_fit_into_a_line() {
     assert_eq!(
         named_guests(&(100..1100).chain([2000, 2001]).collect()),
