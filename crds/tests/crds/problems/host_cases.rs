@@ -251,7 +251,7 @@ const TRUST: &[Case<Host>] = &[
     }),
     (
         Code::StaleEntry,
-        "name n4, which the nodelist lacks. They are 100-0 in replication",
+        "name n4, which the nodelist lacks. The entries are 100-0 in replication",
         |host| {
             let job =
                 (ReferenceKind::ReplicationJob, "local: 100-0\n\tsource n1\n\ttarget n4\n".into());

@@ -105,7 +105,10 @@ pub const OF_THE_QDEVICE: &[Fault] = &[
         repair: &[
             Sh("w1", "if pvecm-agent doctor > report; then false; fi; grep 'bad database' report"),
             Sh("w1", "chmod g+r /etc/corosync/qnetd/nssdb/*.db"),
-            START_QNETD,
+            Sh(
+                "w1",
+                "systemctl unmask corosync-qnetd; systemctl reset-failed corosync-qnetd; systemctl start corosync-qnetd",
+            ),
         ],
         ..USUAL
     },

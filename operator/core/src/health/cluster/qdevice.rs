@@ -35,7 +35,7 @@ fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option
         QdeviceFault::Stopped => stopped(member).tentative(view.device.enabled),
         // It has no vote for some seconds after each change of the membership.
         QdeviceFault::NoVote => problem(Code::QdeviceNoVote, format!("The QDevice gives no vote to {name}"))
-            .because("corosync-qdevice runs there. QNetd may refuse its certificate, or vote for another partition.")
+            .because("corosync-qdevice runs there.")
             .then_run("systemctl restart corosync-qdevice; corosync-qdevice-tool -s")
             .tentative(true),
         QdeviceFault::DaemonLeft => problem(Code::QdeviceLeftover, format!("corosync-qdevice is enabled on {name}"))

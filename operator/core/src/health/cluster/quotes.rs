@@ -64,7 +64,8 @@ const fn daemons(code: Code) -> &'static [&'static str] {
         (Code::ConfigNotLoaded | Code::ConfigDiffers, _) | (_, Effect::Files) => {
             &["pmxcfs", "corosync"]
         }
-        (Code::LinkFlaps | Code::LinkSlow | Code::Retransmits | Code::NoQuorum, _)
+        (Code::LinkFlaps | Code::LinkSlow | Code::Retransmits, _)
+        | (Code::NoQuorum | Code::SplitBrain | Code::DuplicateIdentity, _)
         | (_, Effect::Absence | Effect::Link) => &["corosync"],
         (_, Effect::Vote) => &["corosync-qdevice", "corosync-qnetd"],
         (_, Effect::Other) => &[],

@@ -27,9 +27,13 @@ fn stale_references(facts: &HostFacts<'_>) -> Option<Problem> {
     entries.first()?;
     let nodes = listed(stale.map(|(node, _)| node));
     let headline = format!("Settings in /etc/pve name {nodes}, which the nodelist lacks");
-    let evidence = format!("They are {}. A job for such a node never succeeds.", listed(&entries));
+    let evidence = format!("The entries are {}.", listed(&entries));
     let problem = Problem::new(Code::StaleEntry, Subject::default(), headline).because(evidence);
-    Some(problem.then(format!("remove {nodes} from those entries, or delete them")))
+    // A storage or a backup job that names no node applies to all of them.
+    Some(problem.then(format!(
+        "remove {nodes} from each entry that also lists a member. Give the other entries another \
+         node, or delete them"
+    )))
 }
 
 /// A check without its input finds nothing, which must not look like health.

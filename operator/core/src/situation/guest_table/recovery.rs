@@ -110,7 +110,9 @@ impl fmt::Display for Fate<'_> {
         let guests = named_guests(&self.guests);
         match &self.recovery {
             Recovery::Impossible(why) => write!(f, "HA cannot recover {guests}, because {why}"),
-            Recovery::Unmanaged => write!(f, "HA does not start {guests}"),
+            Recovery::Unmanaged => {
+                write!(f, "HA does not start {guests}, which it does not manage or keeps stopped")
+            }
             Recovery::Uncertain(why) => write!(f, "HA may fail to recover {guests}, because {why}"),
             Recovery::On(nodes) if nodes.len() > 1 => {
                 write!(f, "HA recovers {guests} on one of {}", listed(nodes))
