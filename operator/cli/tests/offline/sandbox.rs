@@ -61,19 +61,18 @@ impl Sandbox {
         self.run(command, input)
     }
 
-    /// Runs a shell command in which `kubectl pvecm` is the built binary. Merges stderr into
-    /// stdout.
+    /// Runs a shell command in which `kubectl pvecm` and `pvecmctl` are the built binary. Merges
+    /// stderr into stdout.
     pub fn shell(&self, line: &str) -> Ended {
-        let mut command = Command::new("sh");
         let program = env!("CARGO_BIN_EXE_kubectl-pvecm");
-        let kubectl = format!("kubectl() {{ shift; '{program}' \"$@\"; }}; exec 2>&1; {line}");
-        self.run(
-            {
-                command.args(["-c", &kubectl]);
-                command
-            },
-            "",
-        )
+        let script = format!(
+            "kubectl() {{ shift; '{program}' \"$@\"; }}
+             pvecmctl() (exec -a pvecmctl '{program}' \"$@\")
+             exec 2>&1; {line}"
+        );
+        let mut command = Command::new("bash");
+        command.args(["--norc", "-c", &script]);
+        self.run(command, "")
     }
 
     fn run(&self, mut command: Command, input: &str) -> Ended {
