@@ -3,12 +3,32 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use pvecm_e2e::{Host, Lab};
+use pvecm_e2e::{Host, Lab, wait_until};
 
-use super::three_nodes;
-use crate::support::{HOSTS, assert_no_alarm, now_ms};
+use super::{say, three_nodes};
+use crate::support::{CLUSTER, HOSTS, assert_no_alarm, get, now_ms};
 
 const PERIOD: Duration = Duration::from_mins(20);
+/// The agent reads all configurations of a thousand guests once in this time.
+const GUESTS_PERIOD: Duration = Duration::from_secs(200);
+
+/// Each guest has a configuration of 1 KiB, a process with 3 kB of arguments, and three sockets.
+const THOUSAND_GUESTS: &str = r#"use Socket;
+$^F = 100;
+mkdir "/run/qemu-server";
+sub put { open my $file, ">", $_[0] or die $!; print $file $_[1]; close $file or die $! }
+for my $id (1000 .. 1999) {
+    my $devices = "net0: bridge=vmbr7\nscsi0: local:$id/vm-$id-disk-0.raw\n";
+    put "/etc/pve/local/qemu-server/$id.conf", '#' . "x" x 950 . "\nonboot: 1\n$devices";
+    my $pid = fork // die $!;
+    if (!$pid) {
+        socket $sockets[$_], AF_UNIX, SOCK_STREAM, 0 for 0 .. 2;
+        exec { "sleep" } "x" x 3000 . " /var/run/qemu-server/$id.pid", "infinity";
+    }
+    put "/run/qemu-server/$id.pid", "$pid\n";
+}
+sleep;
+"#;
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -33,13 +53,56 @@ fn twenty_minutes_under_cpu_load_raise_no_alarm() -> Result<()> {
         n1.sh(&format!("journalctl -q --since @{first_second} | grep -v sha256sum || true"))?;
     println!("the journal of n1 has grown by {} lines", journal.lines().count());
     ensure!(journal.lines().count() <= 60, "{journal}");
+    assert_only_leases(&written)?;
+    assert_nothing_was_sent(&lab)?;
+    assert_no_alarm(&lab)
+}
+
+/// Only `cargo xtask test --release` has the agent for which the limits of memory and CPU time hold.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_thousand_guests_cost_little() -> Result<()> {
+    let lab = three_nodes("health-many")?;
+    let n1 = lab.host("n1")?;
+    n1.write_file("/root/guests.pl", THOUSAND_GUESTS.as_bytes(), 0o644)?;
+    n1.sh("ip link add vmbr7 type bridge
+        systemd-run --property=TasksMax=infinity perl /root/guests.pl")?;
+    wait_until(Duration::from_mins(5), "whatif to name all guests", || {
+        let answer = say(&lab, &["whatif", "--lose", "n1"]).map_err(|error| error.to_string())?;
+        if answer.contains("guests 1000-1999") { Ok(()) } else { Err(answer) }
+    })?;
+    // The history and the table of guests catch up within this time.
+    lab.etcd()?.watch_writes(Duration::from_secs(60))?;
+    let began = Instant::now();
+    let before = ticks(&n1)?;
+    let written = lab.etcd()?.watch_writes(GUESTS_PERIOD)?;
+    let milliseconds = (ticks(&n1)? - before) * 10;
+    let per_second = milliseconds.div_ceil(began.elapsed().as_secs());
+    let kibibytes: u64 = agent(&n1, "awk '/VmRSS/ {print $2}' status")?.trim().parse()?;
+    println!(
+        "the agent has {kibibytes} KiB, and used {milliseconds} ms in {:.0?}",
+        began.elapsed()
+    );
+    for (object, most) in [(["pvehost", "n1"], 48_000), (["pvecluster", CLUSTER], 8_000)] {
+        let bytes = get(&lab, &object)?.to_string().len();
+        println!("{object:?} has {bytes} bytes of JSON");
+        ensure!(bytes <= most, "{object:?} has more than {most} bytes");
+    }
+    assert_only_leases(&written)?;
+    assert_no_alarm(&lab)?;
+    let is_release = std::env::var_os("PVECM_RELEASE_OPERATOR").is_some();
+    ensure!(!is_release || kibibytes < 30 * 1024, "the agent needs 30 MiB or more");
+    ensure!(!is_release || per_second <= 10, "the agent needs more than 1% of a core");
+    Ok(())
+}
+
+fn assert_only_leases(written: &[String]) -> Result<()> {
     // The API server compacts etcd, and Kubernetes notes that the lab runs no pods.
     let expected = ["leases/", "compact_rev_key", "/registry/deployments/"];
     let others: Vec<_> =
         written.iter().filter(|key| !expected.iter().any(|it| key.contains(it))).collect();
     ensure!(others.is_empty(), "written while idle: {others:?}");
-    assert_nothing_was_sent(&lab)?;
-    assert_no_alarm(&lab)
+    Ok(())
 }
 
 /// Runs a command in the agent's directory in /proc.
