@@ -11,6 +11,7 @@ use std::process::{Command, ExitCode};
 
 use anyhow::{Context as _, Result, bail};
 use pvecm_core::node::succession::REPLACEMENT_STEPS;
+use tempfile::NamedTempFile;
 
 use crate::commands::{Target, is_copy_setting, route};
 use crate::completion::REQUEST;
@@ -69,17 +70,20 @@ pub(crate) fn run(server: &Server, words: &[OsString]) -> Result<ExitCode> {
     }
     // ssh would otherwise consume the input of the script that calls this program.
     let reads_input = texts.iter().any(|it| matches!(value(it), "-" | "/dev/stdin"));
-    let saved_key = host_key::from_history(node);
-    let key_file =
-        saved_key.as_ref().map_or_else(|| host_key::file_of(node), |it| it.path().into());
-    let mut ssh = login(node, &key_file);
+    let Ok(key) = host_key::copy_of(node) else {
+        bail!(
+            "/etc/pve does not answer on this node, so the host key of {node} is unknown. {there}"
+        );
+    };
+    let mut ssh = login(node, key.as_ref().map(NamedTempFile::path));
     ssh.arg(if has_terminal { "-t" } else { "-T" });
     ssh.args((!has_terminal && !reads_input).then_some("-n"));
     ssh.arg(format!("root@{address}")).arg(remote_line(words, has_terminal)?);
     let status = ssh.status().context("cannot start ssh")?;
     match status.code().and_then(|code| u8::try_from(code).ok()) {
         Some(SSH_FAILED) | None => bail!(
-            "the SSH connection to {node} has failed. A change that has begun goes on. {there}"
+            "the SSH connection to {node} has failed, which stops no change. It also fails while \
+             pve-cluster does not work there, because /etc/pve has root's keys. {there}"
         ),
         Some(code) => Ok(ExitCode::from(code)),
     }
@@ -100,10 +104,10 @@ fn reachable_node<'a>(
     }
     let Some((node, address)) = &server.node else {
         let workstation = match route(words).0 {
-            Target::Plugin => format!(
+            Target::Plugin if !server.is_replaceable => format!(
                 ". If that is your own Kubernetes, run `kubectl pvecm {typed}` on your workstation"
             ),
-            Target::Agent | Target::Server | Target::Kubectl => String::new(),
+            Target::Plugin | Target::Agent | Target::Server | Target::Kubectl => String::new(),
         };
         bail!(
             "the server at {host} is no other node of this host's cluster. Log in to it, and run \
@@ -117,7 +121,7 @@ fn reachable_node<'a>(
 #[must_use]
 pub fn obstacle(words: &[&str]) -> Option<&'static str> {
     let own = own_words(words);
-    if own.contains(&"maintenance") && own.contains(&"each") {
+    if own.contains(&"maintenance") && own.contains(&"each") && !own.contains(&"--dry-run") {
         Some("a reboot of this node would interrupt the command")
     } else if own.iter().any(|word| word.rsplit('@').next() == Some("localhost")) {
         Some("`localhost` would be the server's node, not this one")
@@ -171,7 +175,7 @@ fn value(word: &str) -> &str {
 }
 
 /// ssh with its options. It ends with this process, and so interrupts the command.
-fn login(node: &str, key_file: &Path) -> Command {
+fn login(node: &str, key_file: Option<&Path>) -> Command {
     let mut ssh = Command::new("setpriv");
     ssh.args(["--pdeathsig", "TERM", "ssh", "-e", "none"]);
     ssh.args(SSH_OPTIONS.map(|option| format!("-o{option}")));
@@ -250,7 +254,9 @@ mod tests {
         for line in ["maintenance each -- reboot", "qdevice add root@localhost", "ui prod"] {
             assert!(obstacle(&split(line)).is_some(), "{line}");
         }
-        for line in ["maintenance begin n2", "qdevice add root@w1"] {
+        for line in
+            ["maintenance begin n2", "maintenance each --dry-run -- reboot", "qdevice add root@w1"]
+        {
             assert_eq!(obstacle(&split(line)), None, "{line}");
         }
     }

@@ -93,7 +93,7 @@ fn start(words: &[OsString]) -> Result<ExitCode> {
             bail!("this command needs the server, and this host has none. {INSTALLATION}")
         }
         Location::Nowhere => {
-            bail!("there is no command `{first}`; see `pvecmctl help --all`")
+            bail!("there is no command `{first}`; see `pvecmctl help`")
         }
     }
 }

@@ -100,6 +100,12 @@ fn repairs(lab: &Lab) -> Result<()> {
         systemctl start pve-cluster || true")?;
     wait_for(lab, "n2", "pvecmctl status | grep 'on n2 is damaged'")?;
     answer(lab, "pvecmctl repair", r"y\ny\n", 0, "Healthy")?;
+    judge(lab, &NODES)?;
+
+    // Every access to /etc/pve blocks now.
+    lab.host("n2")?.sh("systemctl kill --signal=SIGSTOP pve-cluster")?;
+    wait_for(lab, "n3", "pvecmctl status | grep 'on n2 does not answer'")?;
+    expect(lab, "timeout --signal=KILL 280 pvecmctl repair --yes", 0, "Healthy")?;
     judge(lab, &NODES)
 }
 

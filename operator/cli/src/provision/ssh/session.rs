@@ -361,7 +361,8 @@ pub fn cluster_trust(node: &str) -> Vec<String> {
     if node.parse::<NodeName>().is_err() || !Path::new(&directory).exists() {
         return Vec::new();
     }
-    host_key::options(node, &host_key::file_of(node))
+    let file = host_key::file_of(node);
+    host_key::options(node, file.is_file().then_some(&file))
 }
 
 /// Returns the error output. During the login it is also shown, because ssh may wait for the touch of a key.
