@@ -1,5 +1,8 @@
 //! Reports the settings that have left the spec and are still active.
 
+use std::net::IpAddr;
+
+use ipnet::IpNet;
 use kube::ResourceExt as _;
 use pvecm_core::health::{Code, Problem, Subject};
 use pvecm_core::reason::{Means, STEP};
@@ -21,11 +24,28 @@ impl ChangedSettings {
     pub fn problems(&self, cluster: &PveCluster, is_settled: bool) -> Vec<Problem> {
         let stays =
             |it: &&ChangedSetting| self.is_left_over(it) && (is_settled || !self.reverts(it));
-        let mut problems: Vec<_> =
-            self.entries.iter().filter(stays).map(|entry| self.problem(cluster, entry)).collect();
+        let mut problems: Vec<_> = self
+            .entries
+            .iter()
+            .filter(stays)
+            .filter(|entry| !self.is_used_network(entry))
+            .map(|entry| self.problem(cluster, entry))
+            .collect();
         problems.sort_by_key(|problem| problem.severity);
         problems.truncate(MOST_LISTED);
         problems
+    }
+
+    /// The advice to remove the addresses of such a network would cut a link, or stop migrations.
+    fn is_used_network(&self, ChangedSetting { field, .. }: &ChangedSetting) -> bool {
+        let network = fields::list_keys(field).next().and_then(|key| key.parse::<IpNet>().ok());
+        let Some(network) = network.filter(|_| fields::shape(field) == NETWORK) else {
+            return false;
+        };
+        self.stated.values().flatten().any(|value| match value.parse::<IpNet>() {
+            Ok(other) => other.contains(&network) || network.contains(&other),
+            Err(_) => value.parse().is_ok_and(|address: IpAddr| network.contains(&address)),
+        })
     }
 
     fn problem(&self, cluster: &PveCluster, entry: &ChangedSetting) -> Problem {

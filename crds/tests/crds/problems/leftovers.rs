@@ -60,6 +60,19 @@ fn the_advice_is_an_edit_that_the_api_server_accepts_and_that_removes_nothing_el
 }
 
 #[test]
+fn the_addresses_in_a_network_are_no_leftover_while_the_spec_uses_it() {
+    let mut state = hosts("", "migration: secure\n");
+    for (number, view) in (1..).zip(state.observed.hosts.values_mut()) {
+        view.addresses.extend([format!("10.7.0.{number}/24").parse::<ipnet::IpNet>().unwrap()]);
+    }
+    let remembered = json!([{"field": "spec.networks[10.7.0.0/24]"}]);
+    let count = |spec| problems(spec, &remembered, &state).len();
+    assert_eq!(count(json!({"links": [{"number": 0, "network": "10.0.0.0/24"}]})), 1);
+    assert_eq!(count(json!({"links": [{"number": 1, "network": "10.7.0.0/24"}]})), 0);
+    assert_eq!(count(json!({"migration": {"type": "Secure", "network": "10.7.0.0/24"}})), 0);
+}
+
+#[test]
 fn a_revert_never_switches_encryption_off() {
     let state = hosts("", "migration: secure\n");
     for (field, before) in [

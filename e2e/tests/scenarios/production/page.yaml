@@ -37,6 +37,8 @@
   - {press: Approve, says: [Rolled back]}
   - {on: [n2], sh: ip link set net1 mtu 1500}
   - {press: Retry, within: "#problems:has([formaction*=Undo])", says: [Done, Ready]}
+  # The addresses that the undone link has left are in use again.
+  - {on: [desk], sh: "! pvecmctl status | grep SettingLeftover"}
   - {on: [n3], sh: corosync-cfgtool -s | grep 10.51.0.3}
 
 - name: keep-and-revert-an-edit
