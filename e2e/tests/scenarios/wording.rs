@@ -3,7 +3,8 @@
 use anyhow::{Result, ensure};
 
 const OF_KUBERNETES: &str = "API server, CRD, CRDs, finalizer, for generation, kubeconfig, kubectl, \
-    Lease, -n pve, namespace, operator, PveChange, PveCluster, PveHost, RBAC, repository, \
+    Lease, -n pve, namespace, operator, PveChange, PveCluster, PveHost, pvechange, \
+    pvecluster, pvehost, PveChanges, PveClusters, PveHosts, RBAC, repository, \
     ServiceAccount";
 const INTERNAL: &str = "ffsplit, ledger, left the spec, Live, NodeRestart, sealing key, \
     superseded, Superseded, tombstone";

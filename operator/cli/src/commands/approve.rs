@@ -127,7 +127,7 @@ async fn find(client: &Client, namespace: &str, name: &str) -> anyhow::Result<Pv
             let changes = live::changes(client, namespace, &cluster.name_any()).await?;
             match changes.into_iter().find(|change| change.outcome().is_none()) {
                 Some(change) => change,
-                None => refuse!("{name} has no waiting change"),
+                None => refuse!("{} has no waiting change", cluster.name_any()),
             }
         }
         (None, None) => {

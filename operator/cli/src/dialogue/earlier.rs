@@ -6,6 +6,7 @@
 use kube::ResourceExt as _;
 use pvecm_core::ids::Digest;
 use pvecm_crds::change::Outcome;
+use pvecm_crds::condition::kind;
 use pvecm_crds::spec::file::without_pause;
 use pvecm_crds::spec::way_back;
 use pvecm_crds::{PveChange, PveCluster, PveClusterSpec};
@@ -87,6 +88,13 @@ impl Earlier {
     pub fn is_repeated(cluster: &PveCluster) -> bool {
         let is_same = |step: Step| significant(&step.command) == significant(&user::command());
         !output::is_diverted() && Self::unfinished(cluster).is_some_and(is_same)
+    }
+
+    /// Whether the typed command has made the last edit, and the cluster cannot go on with it.
+    pub fn is_stalled(cluster: &PveCluster) -> bool {
+        let mut conditions = cluster.reported().into_iter().flat_map(|status| &status.conditions);
+        Self::is_repeated(cluster)
+            && conditions.any(|it| it.type_ == kind::STALLED && it.status == "True")
     }
 
     /// The last edit and its change, if the hosts have rolled that back.

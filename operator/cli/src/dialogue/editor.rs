@@ -98,18 +98,24 @@ impl Editor {
         Box::pin(self.roll_out(&flags.styled(Style::Undo), restore)).await
     }
 
-    /// An edit whose change was rolled back would hold up all later ones.
+    /// An edit that is blocked, or whose change was rolled back, would hold up all later ones.
     async fn offer_undo(&self, flags: &ApplyFlags) -> anyhow::Result<()> {
         let Ok(snapshot) = self.snapshot().await else { return Ok(()) };
-        let Some((last, change)) = Earlier::rolled_back(&snapshot) else { return Ok(()) };
+        let cluster = format!("{} -n {}", self.name, self.namespace);
+        let undo = format!("`kubectl pvecm undo --in {cluster}` takes the edit back");
+        let mut text = Text::default();
+        let Some((last, change)) = Earlier::rolled_back(&snapshot) else {
+            if Earlier::is_stalled(&snapshot.cluster) {
+                text.facts(&[("Undo ", undo)]);
+            }
+            return output::show(&text);
+        };
         let question = format!("{} was rolled back. Take the edit back?", change.name_any());
         if !flags.is_agreed() && user::confirm(&question)? == Some(true) {
             return self.undo(&last, flags).await.map(drop);
         }
-        let cluster = format!("{} -n {}", self.name, self.namespace);
-        let mut text = Text::default();
         text.facts(&[
-            ("Next ", format!("`kubectl pvecm undo --in {cluster}` takes the edit back")),
+            ("Next ", undo),
             ("Or", format!("fix the cause, and run `kubectl pvecm retry {cluster}`")),
         ]);
         output::show(&text)

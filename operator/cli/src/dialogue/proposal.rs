@@ -96,7 +96,9 @@ async fn ask_and_roll_out(
     };
     let name = target.name();
     let namespace = &target.namespace;
-    say_applied(target)?;
+    if terms::are_technical() || !shown.keeps_spec() {
+        say_applied(target)?;
+    }
     let goes_on = terms::choose(
         "the spec is stored, and the operator goes on with it",
         "the settings are stored, and the server goes on with them",

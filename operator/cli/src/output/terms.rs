@@ -42,6 +42,11 @@ pub fn operator() -> &'static str {
     choose("operator", "server")
 }
 
+/// A kind of object, such as `PveHost`.
+pub fn kind(kind: &str) -> String {
+    choose(kind.to_owned(), kind.trim_start_matches("Pve").to_lowercase())
+}
+
 /// A cluster, without an article.
 pub fn cluster(namespace: &str, name: &str) -> String {
     choose(format!("PveCluster {namespace}/{name}"), format!("cluster {name}"))

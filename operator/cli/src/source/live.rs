@@ -43,8 +43,10 @@ pub async fn list<K: Decode + Clone + Debug>(
     api: &Api<Decoded<K>>,
     params: &ListParams,
 ) -> anyhow::Result<Vec<K>> {
-    let list =
-        api.list(params).await.with_context(|| format!("cannot read the {}s", K::kind(&())))?;
+    let list = api
+        .list(params)
+        .await
+        .with_context(|| format!("cannot read the {}s", terms::kind(&K::kind(&()))))?;
     Ok(list.items.into_iter().map(Decoded::or_partial).collect())
 }
 
@@ -60,8 +62,10 @@ pub async fn get<K: Decode + Clone + Debug>(
     api: &Api<Decoded<K>>,
     name: &str,
 ) -> anyhow::Result<Option<K>> {
-    let found =
-        api.get_opt(name).await.with_context(|| format!("cannot read the {}", K::kind(&())))?;
+    let found = api
+        .get_opt(name)
+        .await
+        .with_context(|| format!("cannot read the {}", terms::kind(&K::kind(&()))))?;
     Ok(found.map(Decoded::complete).transpose()?)
 }
 

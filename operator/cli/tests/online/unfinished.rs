@@ -57,6 +57,19 @@ fn a_rollback_leads_to_undo_first() {
 }
 
 #[test]
+fn an_edit_that_stalls_the_cluster_names_undo() {
+    let command = "link add 10.0.0.0/24 --timeout 0s --yes";
+    let mut objects = edited_by(command);
+    objects.remove(1);
+    let shown = |objects| plugin(objects).run_as_pvecmctl(command).words();
+    assert!(!shown(objects.clone()).contains("undo"));
+    let condition = &mut objects[0]["status"]["conditions"][0];
+    (condition["type"], condition["reason"]) = (json!("Stalled"), json!("HaActive"));
+    let shown = shown(objects);
+    assert!(shown.contains("`pvecmctl undo --in prod` takes the edit back"), "{shown}");
+}
+
+#[test]
 fn a_mistyped_interface_is_refused_before_anything_is_stored() {
     let mut objects = fixture::objects(3, 1);
     objects.remove(1);

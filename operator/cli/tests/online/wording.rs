@@ -57,7 +57,8 @@ fn the_question_about_a_new_link_has_its_network_and_addresses() {
     assert_plain(&output, addresses);
     assert_plain(&output, "Apply this to prod and approve the changes above?");
     let output = idle().run_as_pvecmctl("link add 10.0.0.0/24 --yes --timeout 0s");
-    assert_plain(&output, "prod: settings stored");
+    assert_plain(&output, "no changes");
+    assert!(!output.stdout.contains("stored"), "{output:?}");
 }
 
 #[test]

@@ -285,12 +285,12 @@ impl fmt::Display for ApprovalRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { change, summary, need, interruption, command } = self;
         let gloss = if interruption.risk == Risk::NodeRestart { " (no reboot)" } else { "" };
-        write!(
-            f,
-            "{change} waits for approval: {summary}; its risk is {:?}{gloss}, and {need}; {interruption}; \
-             approve it with `{command}`",
-            interruption.risk
-        )
+        write!(f, "{change} waits for approval: {summary}; ")?;
+        // The interruption says "no interruption", which an administrator understands.
+        if interruption.risk != Risk::Live {
+            write!(f, "its risk is {:?}{gloss}, and ", interruption.risk)?;
+        }
+        write!(f, "{need}; {interruption}; approve it with `{command}`")
     }
 }
 

@@ -5,7 +5,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use age::x25519::Identity;
-use anyhow::{Context as _, Result, anyhow};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use jiff::{SignedDuration, Timestamp};
 use pvecm_core::pve::outside_copy::sheet::{Keys, SignerMatch, key_name};
 
@@ -30,6 +30,11 @@ impl Source {
         let (keys, identity) =
             sheet.with_context(|| format!("cannot read the sheet {}", self.sheet.display()))?;
         let key = key_name(&identity.to_public().to_string());
+        let given = self.copy.display();
+        ensure!(
+            self.copy.exists(),
+            "{given} does not exist; give a copy's file, or a storage's directory such as /mnt/pve/nas"
+        );
         let path =
             if self.copy.is_dir() { newest(&self.copy, &key, &keys)? } else { self.copy.clone() };
         let refused = || format!("cannot use {}", path.display());

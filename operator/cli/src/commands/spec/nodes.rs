@@ -355,6 +355,7 @@ pub(super) fn with(
 ) -> anyhow::Result<()> {
     let mut entry = entry(host);
     if spec.nodes.iter().any(|node| node.host() == host.name_any()) {
+        output::note(format!("the cluster lists {} already, so no node is added", entry.name));
         return Ok(());
     }
     if let Some(name) = name.filter(|name| entry.name != name.as_str()) {

@@ -11,7 +11,7 @@ async fn a_change_waits_for_manual_approval_and_the_condition_gives_the_command(
     for kind in ["Ready", "Reconciling"] {
         let found = conditions.iter().find(|c| c.type_ == kind).unwrap();
         assert_eq!(found.reason, "WaitingForApproval", "{kind}");
-        for part in ["prod-42", "Live", "no interruption", "pvecm approve prod-42 -n pve"] {
+        for part in ["prod-42", "no interruption", "pvecm approve prod-42 -n pve"] {
             assert!(found.message.contains(part), "no `{part}` in: {}", found.message);
         }
     }
