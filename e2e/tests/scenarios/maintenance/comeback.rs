@@ -117,7 +117,11 @@ fn a_backup_is_not_aborted_and_the_guests_of_ha_return() -> Result<()> {
         systemd-run --unit=backup --setenv=STANDIN_TASK_SECONDS=40 vzdump 100")?;
     wait_for(&lab, "n2", "grep 'lock: backup' /etc/pve/qemu-server/100.conf")?;
     expect(&lab, "maintenance begin n2", 1, &["n2 runs a backup"])?;
-    let each = format!("maintenance each --nodes n2 --ha --timeout 4m {DRAIN} {REBOOT}");
+    let arguments = format!("--nodes n2 --timeout 4m {DRAIN} {REBOOT}");
+    expect(&lab, &format!("maintenance each {arguments}"), 1, &["HA keeps guest 200", "--ha"])?;
+    let each = format!("maintenance each --resume --ha {arguments}");
+    expect(&lab, &each, 1, &["has begun without --ha"])?;
+    expect(&lab, "maintenance end", 0, &["has ended"])?;
     let rebooted =
         with_reboots(&lab, Duration::ZERO, || expect(&lab, &each, 0, &["are done"]).map(drop))?;
     ensure!(rebooted == ["n2"], "{rebooted:?}");

@@ -99,7 +99,7 @@ fn each_with(
     objects[N1]["status"]["bootId"] = json!("first");
     objects[N1]["status"]["nameAddresses"] = json!(["127.0.1.1", "10.1.0.1"]);
     objects[N1]["status"]["health"] = json!({"runningGuests": [100, 101],
-        "guestTable": {"nodes": [{"name": "n1", "guests": [100, 101], "startedAtBoot": [100]}]}});
+        "guestTable": {"nodes": [{"name": "n1", "guests": [100, 101], "startedByHa": [100]}]}});
     if node == Node::StaysUpWithOsd {
         objects[N1]["status"]["references"] = json!([{"kind": "CephService", "name": "osd.0"}]);
     }
@@ -169,6 +169,15 @@ fn a_dry_run_shows_each_command_and_the_running_guests() {
 }
 
 #[test]
+fn the_plan_of_a_drain_advises_ha_for_a_guest_of_ha() {
+    let advises = |flags: &str| {
+        let arguments = format!("--dry-run {flags} --drain true -- ssh {{}} reboot");
+        each(Node::StaysUp, "exit 1", &arguments).0.words().contains("undo the drain of guest 100")
+    };
+    assert!(advises("") && !advises("--ha"));
+}
+
+#[test]
 fn a_terminal_is_asked_before_the_first_node() {
     let declines = |plugin: &Plugin, line: &str| plugin.run_in_terminal(line, "n");
     let agrees = |plugin: &Plugin, line: &str| plugin.run_in_terminal(line, "y");
@@ -187,7 +196,7 @@ fn a_terminal_is_asked_before_the_first_node() {
 
 #[test]
 fn a_drain_that_fails_or_leaves_a_guest_keeps_the_command_from_running() {
-    for (ssh, why) in [("exit 3", "drain command has failed"), ("", "still runs guests 100, 101")] {
+    for (ssh, why) in [("exit 3", "drain command has failed"), ("", "still runs guest 101")] {
         let arguments = "--nodes n1 --timeout 1s --drain ssh -- /bin/echo rebooted";
         let (output, is_held) = each(Node::StaysUp, ssh, arguments);
         assert!(is_held && output.stderr.contains(why), "{output:?}");

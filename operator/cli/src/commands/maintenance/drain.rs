@@ -1,13 +1,14 @@
 //! Empties a node with the administrator's command, and checks the result. `pvenode migrateall` exits
 //! with 0 although it has skipped a guest or failed to migrate it.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use pvecm_core::pve::ha::DisarmObstacle;
 use pvecm_core::situation::guest_table::named_guests;
 
-use super::guests::{outlook, running_on};
+use super::guests::{movable_by_ha, outlook, running_on};
 use super::node_command::NodeCommand;
 use super::permission::Gate;
 use crate::exit::refuse;
@@ -55,14 +56,16 @@ pub async fn require_empty(gate: &Gate, node: &str) -> anyhow::Result<()> {
             }
             Some(ids) if ids.is_empty() => return Ok(()),
             Some(ids) => {
-                let guests = named_guests(ids);
-                left = format!("it still runs {guests}, which you have to migrate or shut down");
                 if running != before {
-                    follower.report(format!("waiting: {node} still runs {guests}"))?;
+                    follower.report(format!("waiting: {node} still runs {}", named_guests(ids)))?;
                 }
-                if outlook(&snapshot, node).is_none_or(|it| !it.of_ha.is_disjoint(ids)) {
+                let of_ha = outlook(&snapshot, node).map(|it| &movable_by_ha(&it) & ids);
+                if of_ha.as_ref().is_none_or(|of_ha| !of_ha.is_empty()) {
                     patience = HA_BEGINS_WITHIN;
                 }
+                let is_in_mode =
+                    snapshot.cluster.maintenance().is_some_and(|it| it.moves_ha_guests);
+                left = remedy(ids, &of_ha.filter(|_| !is_in_mode).unwrap_or_default());
             }
         }
         if is_ha_busy {
@@ -76,8 +79,37 @@ pub async fn require_empty(gate: &Gate, node: &str) -> anyhow::Result<()> {
     refuse!("{node} is not empty, so your command was not run: {left}; {}", gate.stays(node))
 }
 
+/// A rule of HA also undoes a manual migration. Only HA's maintenance mode prevents that.
+fn remedy(running: &BTreeSet<u32>, of_ha: &BTreeSet<u32>) -> String {
+    let mut parts = Vec::new();
+    let others = running - of_ha;
+    if !others.is_empty() {
+        let guests = named_guests(&others);
+        parts.push(format!("it still runs {guests}, which you have to migrate or shut down"));
+    }
+    if !of_ha.is_empty() {
+        let guests = named_guests(of_ha);
+        parts.push(format!("HA keeps {guests} there, so end the maintenance, and go on with --ha"));
+    }
+    parts.join("; ")
+}
+
 fn is_ha_busy(snapshot: &ClusterSnapshot) -> bool {
     let observed = snapshot.observed();
     let mut obstacles = observed.current().map(|(_, view)| view.fitness.disarm_obstacle);
     obstacles.any(|it| it == Some(DisarmObstacle::ResourcesBusy))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_manual_migration_is_advised_for_a_guest_that_ha_would_bring_back() {
+        assert_eq!(
+            remedy(&[100, 101].into(), &[101].into()),
+            "it still runs guest 100, which you have to migrate or shut down; HA keeps guest 101 \
+             there, so end the maintenance, and go on with --ha"
+        );
+    }
 }

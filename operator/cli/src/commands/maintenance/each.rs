@@ -81,7 +81,8 @@ fn words(line: &str) -> anyhow::Result<Words> {
 impl Args {
     const fn leaving(&self) -> Leaving {
         match (&self.drain, self.ha) {
-            (Some(_), _) => Leaving::ByDrain,
+            (Some(_), true) => Leaving::ByBoth,
+            (Some(_), false) => Leaving::ByDrain,
             (None, true) => Leaving::ByHa,
             (None, false) => Leaving::Never,
         }
@@ -173,7 +174,9 @@ fn plan(args: &Args, snapshot: &ClusterSnapshot, turns: &[Turn<'_>], has_osds: b
         }
     }
     text.line(match args.leaving() {
-        Leaving::ByDrain => "The second command of a node runs only if no guest is left there.",
+        Leaving::ByDrain | Leaving::ByBoth => {
+            "The second command of a node runs only if no guest is left there."
+        }
         Leaving::ByHa => "HA first moves its own guests away. To move the others, pass --drain.",
         Leaving::Never => {
             "A reboot shuts down the node's guests. To move them first, pass --drain."

@@ -17,6 +17,8 @@ pub enum Leaving {
     ByHa,
     /// The administrator's command moves them all.
     ByDrain,
+    /// HA moves its own, and the command the others.
+    ByBoth,
 }
 
 /// The members that are online, in the order of the status.
@@ -30,6 +32,12 @@ pub fn outlook(snapshot: &ClusterSnapshot, node: &str) -> Option<Outlook> {
     let mut others = online_nodes(snapshot);
     others.retain(|other| *other != node);
     Outlook::new(&snapshot.guest_table(), node, &others)
+}
+
+/// The guests of HA, without those that are known to be unable to move.
+pub fn movable_by_ha(outlook: &Outlook) -> BTreeSet<u32> {
+    let stuck = outlook.unmovable.iter().filter(|it| it.is_certain);
+    &outlook.of_ha - &stuck.flat_map(|it| it.guests.iter().copied()).collect::<BTreeSet<u32>>()
 }
 
 /// The reasons for which HA's maintenance mode cannot empty a node, in the operator's words.
@@ -58,24 +66,36 @@ pub fn effects(snapshot: &ClusterSnapshot, node: &str, leaving: Leaving) -> Vec<
     if running_on(snapshot, node).is_some_and(|running| running.is_empty()) {
         return Vec::new();
     }
-    let Some(Outlook { restarted, of_ha, staying_off, unmovable }) = outlook(snapshot, node) else {
+    let Some(outlook) = outlook(snapshot, node) else {
         return vec![format!(
             "{node}: it is unknown which guests would start again after a reboot"
         )];
     };
+    let movable = movable_by_ha(&outlook);
+    let Outlook { restarted, of_ha, staying_off, unmovable } = outlook;
     let shut_down = match leaving {
         Leaving::Never => &restarted | &staying_off,
         Leaving::ByHa => &(&restarted | &staying_off) - &of_ha,
-        Leaving::ByDrain => BTreeSet::new(),
+        Leaving::ByDrain | Leaving::ByBoth => BTreeSet::new(),
     };
     let mut lines = Vec::new();
     if !shut_down.is_empty() {
         lines.push(format!("a reboot shuts down {}", named_guests(&shut_down)));
     }
     if !staying_off.is_empty() {
-        let condition = if leaving == Leaving::ByDrain { " if shut down there" } else { "" };
+        let is_drained = matches!(leaving, Leaving::ByDrain | Leaving::ByBoth);
+        let condition = if is_drained { " if shut down there" } else { "" };
         let guests = named_guests(&staying_off);
-        lines.push(format!("{guests} would stay off{condition}, without onboot and HA"));
+        let them = if staying_off.len() == 1 { "it" } else { "them" };
+        lines.push(format!(
+            "{guests} would stay off{condition}, because neither onboot nor HA starts {them}"
+        ));
+    }
+    if leaving == Leaving::ByDrain && !movable.is_empty() {
+        let guests = named_guests(&movable);
+        lines.push(format!(
+            "a rule of HA may undo the drain of {guests}; to prevent that, pass --ha"
+        ));
     }
     lines.extend(unmovable.into_iter().map(|guests| guests.message));
     lines.into_iter().map(|line| format!("{node}: {line}")).collect()
