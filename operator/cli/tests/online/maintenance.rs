@@ -99,7 +99,8 @@ fn each_with(
     objects[N1]["status"]["bootId"] = json!("first");
     objects[N1]["status"]["nameAddresses"] = json!(["127.0.1.1", "10.1.0.1"]);
     objects[N1]["status"]["health"] = json!({"runningGuests": [100, 101],
-        "guestTable": {"nodes": [{"name": "n1", "guests": [100, 101], "startedByHa": [100]}]}});
+        "guestTable": {"nodes": [{"name": "n1", "guests": [100, 101], "startedByHa": [100],
+            "needs": [{"kind": "LocalDisk", "name": "thin", "guests": [101]}]}]}});
     if node == Node::StaysUpWithOsd {
         objects[N1]["status"]["references"] = json!([{"kind": "CephService", "name": "osd.0"}]);
     }
@@ -169,12 +170,15 @@ fn a_dry_run_shows_each_command_and_the_running_guests() {
 }
 
 #[test]
-fn the_plan_of_a_drain_advises_ha_for_a_guest_of_ha() {
+fn the_plan_of_a_drain_names_the_guests_that_may_not_leave() {
     let advises = |flags: &str| {
         let arguments = format!("--dry-run {flags} --drain true -- ssh {{}} reboot");
         each(Node::StaysUp, "exit 1", &arguments).0.words().contains("undo the drain of guest 100")
     };
     assert!(advises("") && !advises("--ha"));
+    let (output, _) = each(Node::StaysUp, "exit 1", "--dry-run --drain true -- ssh {} reboot");
+    let local = "the drain may leave guest 101, because a disk is on the local storage thin";
+    assert!(output.words().contains(local), "{output:?}");
 }
 
 #[test]

@@ -78,12 +78,12 @@ pub fn effects(snapshot: &ClusterSnapshot, node: &str, leaving: Leaving) -> Vec<
         Leaving::ByHa => &(&restarted | &staying_off) - &of_ha,
         Leaving::ByDrain | Leaving::ByBoth => BTreeSet::new(),
     };
-    let mut lines = Vec::new();
+    let is_drained = matches!(leaving, Leaving::ByDrain | Leaving::ByBoth);
+    let mut lines = if is_drained { hindered(snapshot, node) } else { Vec::new() };
     if !shut_down.is_empty() {
         lines.push(format!("a reboot shuts down {}", named_guests(&shut_down)));
     }
     if !staying_off.is_empty() {
-        let is_drained = matches!(leaving, Leaving::ByDrain | Leaving::ByBoth);
         let condition = if is_drained { " if shut down there" } else { "" };
         let guests = named_guests(&staying_off);
         let them = if staying_off.len() == 1 { "it" } else { "them" };
@@ -99,6 +99,25 @@ pub fn effects(snapshot: &ClusterSnapshot, node: &str, leaving: Leaving) -> Vec<
     }
     lines.extend(unmovable.into_iter().map(|guests| guests.message));
     lines.into_iter().map(|line| format!("{node}: {line}")).collect()
+}
+
+/// Names the running guests outside HA that no other node can start as they are.
+fn hindered(snapshot: &ClusterSnapshot, node: &str) -> Vec<String> {
+    let table = snapshot.guest_table();
+    let mut others = online_nodes(snapshot);
+    others.retain(|other| *other != node);
+    let mut by_reason: BTreeMap<String, BTreeSet<u32>> = BTreeMap::new();
+    for guest in table.guests_of(node).unwrap_or_default() {
+        if guest.is_started_by_ha() || guest.is_running() == Some(false) {
+            continue;
+        }
+        let hindrances: Vec<_> = others.iter().filter_map(|it| guest.hindrance_on(it)).collect();
+        if let Some(first) = hindrances.first().filter(|_| hindrances.len() == others.len()) {
+            by_reason.entry(first.to_string()).or_default().insert(guest.id);
+        }
+    }
+    let line = |(why, ids)| format!("the drain may leave {}, because {why}", named_guests(ids));
+    by_reason.iter().map(line).collect()
 }
 
 /// One line for each node on which some of these guests are stopped, with the command that starts them.

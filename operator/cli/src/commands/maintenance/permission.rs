@@ -323,6 +323,13 @@ impl Gate {
             if let Some(now) = cluster.maintenance().filter(|it| !it.message.is_empty()) {
                 follower.report(format!("waiting: {}", now.message))?;
                 awaited.clone_from(&now.message);
+                if !now.missing.is_empty() {
+                    follower.report_delay(format!(
+                        "if that is to stay so, run `{} --without {}`",
+                        self.end_command(),
+                        now.missing.join(",")
+                    ))?;
+                }
             }
         }
         Ok(Err(Refusal(awaited)))

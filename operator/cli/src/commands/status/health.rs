@@ -77,6 +77,13 @@ impl Health {
     /// The verdict without an incident, if a node may be down.
     fn or_planned(self, status: &PveClusterStatus) -> Self {
         let Some(node) = status.excused_node() else { return self };
+        let lacks_something = status.maintenance.iter().any(|it| !it.missing.is_empty());
+        if lacks_something && matches!(self.level, Level::Healthy | Level::Changing) {
+            return Self::new(
+                Level::Warning,
+                format!("Not everything is back after the maintenance of {node}"),
+            );
+        }
         let offline = offline_members(status);
         let is_down = offline.contains(&node) || !problems::faults(status).is_empty();
         let has_other_trouble = matches!(self.level, Level::Critical | Level::Unknown)
@@ -248,6 +255,16 @@ mod tests {
         assert_eq!(with("NotQuorate", vec![problem; 2].into()), expected);
         let risk = fake::with_dead_node()["status"]["problems"][1].clone();
         assert_eq!(with("Quorate", vec![risk].into()), Health::new(Level::Healthy, "Ready"));
+    }
+
+    #[test]
+    fn a_cluster_is_not_called_ready_while_a_maintenance_lacks_a_guest() {
+        let mut cluster = fake::reported("AsWanted", "Quorate");
+        cluster["status"]["maintenance"] = serde_json::json!({"node": "n3", "state": "Returning",
+            "since": "2026-01-01T00:00:00Z", "missing": ["100"]});
+        let health = Health::of(&serde_json::from_value(cluster).unwrap());
+        let verdict = "Not everything is back after the maintenance of n3";
+        assert_eq!(health, Health::new(Level::Warning, verdict));
     }
 
     #[test]

@@ -132,6 +132,16 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
         let why = if it.message.is_empty() { String::new() } else { format!(": {}", it.message) };
         ("Maintenance", format!("{}, {:?}{why}", it.node, it.state))
     }));
+    let missing = status.maintenance.iter().filter(|it| !it.missing.is_empty());
+    facts.extend(missing.map(|it| {
+        let end = format!(
+            "kubectl pvecm maintenance end --in {} -n {} --without {}",
+            cluster.name_any(),
+            cluster.namespace().unwrap_or_default(),
+            it.missing.join(",")
+        );
+        ("", format!("start what is missing; to go on without it, run `{end}`"))
+    }));
     let paused = condition(status, kind::PAUSED).filter(|paused| paused.status == "True");
     facts.extend(paused.map(|paused| ("Paused", paused.message.clone())));
     facts.extend(status.warnings.iter().map(|warning| ("Warning", warning.clone())));
