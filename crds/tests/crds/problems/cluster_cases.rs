@@ -55,6 +55,7 @@ fn the_linter_explains_a_loss_of_quorum_that_no_check_does() {
     let text = cluster.problems()[0].to_string();
     assert!(text.contains("`expected_votes: 7` needs 4 votes"), "{text}");
     assert!(text.contains("Next: run `pvecm expected 3` on n1"), "{text}");
+    assert!(!text.contains("of another failure"), "{text}");
     // Another partition may exist.
     (1..=3).for_each(|number| cluster.form_partition(&[number]));
     assert!(!format!("{:?}", cluster.problems()).contains("pvecm expected"));

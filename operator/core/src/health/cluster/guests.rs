@@ -51,11 +51,12 @@ fn of_absent_node(cluster: &Cluster<'_>, node: &str) -> Option<String> {
         let inside = cluster.members.iter().filter(|it| main.members.contains(&it.node.id));
         let remaining: Vec<&str> = inside.map(Member::name).collect();
         let states = cluster.running().map(|(_, view)| view.ha);
-        for row in guests_of_failed_node(&cluster.guests, node, &remaining, states)
-            .iter()
-            .take(MOST_SENTENCES)
-        {
+        let rows = guests_of_failed_node(&cluster.guests, node, &remaining, states);
+        for row in rows.iter().take(MOST_SENTENCES) {
             text += &format!(" {}.", row.message);
+        }
+        if rows.len() > MOST_SENTENCES {
+            text += " `ha-manager status` shows the others.";
         }
     }
     Some(text)

@@ -13,6 +13,11 @@ const LONGEST_EVIDENCE: usize = 1020;
 const WITNESS: &str = "the witness";
 
 pub(super) fn add(cluster: &Cluster<'_>, problem: &mut Problem) {
+    let asks_linter = matches!(problem.code, Code::NoQuorum | Code::Partitioned);
+    // Beside an error in corosync.conf, a warning would look like a second cause.
+    if asks_linter && harmful_finding(cluster).is_some() {
+        return;
+    }
     let mut quoted: Vec<&Warning> = Vec::new();
     for (place, warning) in warnings(cluster, problem) {
         let Warning { daemon, text, count } = warning;
@@ -28,9 +33,7 @@ pub(super) fn add(cluster: &Cluster<'_>, problem: &mut Problem) {
             quoted.push(warning);
         }
     }
-    let is_linted = matches!(problem.code, Code::NoQuorum | Code::Partitioned)
-        && harmful_finding(cluster).is_some();
-    if let Some(words) = first_step(problem.code).filter(|_| !quoted.is_empty() && !is_linted) {
+    if let Some(words) = first_step(problem.code).filter(|_| !quoted.is_empty()) {
         problem.set_steps([vec![Step::new(words, Means::Manual)], problem.next_steps()].concat());
     }
 }
@@ -64,8 +67,15 @@ const fn daemons(code: Code) -> &'static [&'static str] {
         (Code::ConfigNotLoaded | Code::ConfigDiffers, _) | (_, Effect::Files) => {
             &["pmxcfs", "corosync"]
         }
-        (Code::LinkFlaps | Code::LinkSlow | Code::Retransmits, _)
-        | (Code::NoQuorum | Code::SplitBrain | Code::DuplicateIdentity, _)
+        (
+            Code::LinkFlaps
+            | Code::LinkSlow
+            | Code::Retransmits
+            | Code::NoQuorum
+            | Code::SplitBrain
+            | Code::DuplicateIdentity,
+            _,
+        )
         | (_, Effect::Absence | Effect::Link) => &["corosync"],
         (_, Effect::Vote) => &["corosync-qdevice", "corosync-qnetd"],
         (_, Effect::Other) => &[],
