@@ -82,8 +82,8 @@ pub(crate) fn run(server: &Server, words: &[OsString]) -> Result<ExitCode> {
     let status = ssh.status().context("cannot start ssh")?;
     match status.code().and_then(|code| u8::try_from(code).ok()) {
         Some(SSH_FAILED) | None => bail!(
-            "the SSH connection to {node} has failed, which stops no change. It also fails while \
-             pve-cluster does not work there, because /etc/pve has root's keys. {there}"
+            "the SSH connection to {node} has failed. The login needs pve-cluster there, because \
+             /etc/pve has root's keys. If a change has begun, it goes on. {there}"
         ),
         Some(code) => Ok(ExitCode::from(code)),
     }

@@ -22,7 +22,7 @@ use crate::commands::Target;
 use crate::location::Location;
 
 const INSTALLATION: &str = "On one node, run `apt install ./pvecm-server_*.deb` and then `pvecmctl \
-    adopt`. `pvecmctl help` lists what works without a server";
+    adopt`. Without a server, `pvecmctl doctor` checks this host, and `pvecmctl help` lists the rest";
 
 /// Runs the command that the program's arguments name.
 #[must_use]

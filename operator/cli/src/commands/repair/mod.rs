@@ -108,7 +108,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
             .await?;
     }
     interruption::leaves(
-        "a repair that has started ends by itself; run the command again for the others",
+        "only a repair that you have approved goes on; run the command again for the others",
     );
     Box::pin(repair_from(&editor, args, snapshot)).await
 }
