@@ -32,7 +32,7 @@ const CHART_CONTROLLERS: &str = "--controllers=deployment-controller,replicaset-
 /// A lab's data is temporary. Skipping fsync leaves more CPU time for the scenarios.
 const NO_FSYNC: &str = "--unsafe-no-fsync";
 const MANAGER: &str = Component::ControllerManager.binary();
-const READY_WITHIN: Duration = Duration::from_secs(60);
+const READY_WITHIN: Duration = Duration::from_mins(3);
 
 /// Returns the API server's URL, which is valid on the hosts and in the control network.
 #[must_use]
