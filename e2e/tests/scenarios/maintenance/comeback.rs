@@ -176,12 +176,11 @@ fn a_real_container_is_found_and_awaited() -> Result<()> {
         &["not empty", "guest 200"],
     )?;
     n3.sh(STOP)?;
-    expect(
-        &lab,
-        "maintenance each --resume --drain true --timeout 40s -- true",
-        1,
-        &["guest 200 does not run"],
-    )?;
+    start_plugin(&lab, "maintenance each --resume --drain true -- true")?;
+    wait_for_maintenance(&lab, "missing", &json!(["200"]))?;
+    kill_plugin(&lab)?;
+    let resume = "maintenance each --resume --timeout 3s -- false";
+    expect(&lab, resume, 1, &["guest 200 does not run"])?;
     n3.sh(START)?;
     expect(&lab, "maintenance each --resume -- false", 0, &["are done"])?;
     // The judge can read only the volumes of the stand-in's guests.

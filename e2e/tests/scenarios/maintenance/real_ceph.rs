@@ -43,6 +43,8 @@ fn up(name: &str) -> Result<Lab> {
     client
         .sh("systemd-run --unit=writer --property=StandardOutput=file:/root/writes /root/writer")?;
     wait_for(&lab, "n4", "ceph health detail | grep POOL_APP_NOT_ENABLED")?;
+    // A new OSD is down until its disk is formatted.
+    println!("marked out during the set-up: {:#?}", marked_out(&lab)?);
     Ok(lab)
 }
 
@@ -66,8 +68,20 @@ fn wait_for_flags(lab: &Lab, expected: &[&str]) -> Result<()> {
     })
 }
 
-fn times_marked_out(lab: &Lab) -> Result<usize> {
-    Ok(ceph(lab, "log last 10000 info cluster")?.matches(" out (has been down").count())
+/// The lines of Ceph's log in which it gives an OSD up.
+fn marked_out(lab: &Lab) -> Result<Vec<String>> {
+    let log = ceph(lab, "log last 10000 info cluster")?;
+    Ok(log.lines().filter(|line| line.contains(" out (has been down")).map(str::to_owned).collect())
+}
+
+/// Fails if the flags differ from these, or if Ceph has given an OSD up since `before`.
+fn require_untouched(lab: &Lab, flags: &[&str], before: &[String]) -> Result<()> {
+    let found = flagged(lab)?;
+    ensure!(found == flags, "noout is set on {found:?}");
+    let mut lines = marked_out(lab)?;
+    lines.retain(|line| !before.contains(line));
+    ensure!(lines.is_empty(), "Ceph has begun to move data: {lines:#?}");
+    Ok(())
 }
 
 /// The longest time between two writes since `from`. Fails if a write has failed.
@@ -105,6 +119,7 @@ fn three_nodes_are_drained_and_rebooted_while_a_client_writes() -> Result<()> {
     let manual_ms = longest_pause_ms(&lab, began)?;
     wait_ready(&lab, SOON)?;
     lab.host("n1")?.sh("qm create 100; qm start 100")?;
+    let before = marked_out(&lab)?;
     let began = now_ms();
     let each = format!("maintenance each --noout --timeout 5m {DRAIN} {REBOOT}");
     let flags =
@@ -113,12 +128,12 @@ fn three_nodes_are_drained_and_rebooted_while_a_client_writes() -> Result<()> {
     let own_ms = longest_pause_ms(&lab, began)?;
     println!("longest pause of the client: {own_ms} ms; with the manual procedure: {manual_ms} ms");
     ensure!(rebooted == HOSTS, "{rebooted:?}");
-    ensure!(flagged(&lab)?.is_empty() && times_marked_out(&lab)? == 0);
+    require_untouched(&lab, &[], &before)?;
     lab.host("n1")?.sh("qm status 100 | grep running")?;
     // Without the flag, the same downtime does make Ceph give an OSD up.
     lab.host("n3")?.sh("systemctl stop ceph-osd@2")?;
-    wait_until(DOWNTIME, "Ceph to mark osd.2 out", || match times_marked_out(&lab) {
-        Ok(1) => Ok(()),
+    wait_until(DOWNTIME, "Ceph to mark osd.2 out", || match marked_out(&lab) {
+        Ok(lines) if lines.iter().any(|it| !before.contains(it) && it.contains("osd.2")) => Ok(()),
         other => Err(format!("{other:?}")),
     })
 }
@@ -160,6 +175,7 @@ fn everything_is_killed_halfway(lab: &Lab) -> Result<()> {
 
 fn the_last_osd_does_not_start(lab: &Lab) -> Result<()> {
     let n3 = lab.host("n3")?;
+    let before = marked_out(lab)?;
     n3.sh("mv /var/lib/ceph/osd/ceph-2/keyring .")?;
     with_reboots(lab, Duration::ZERO, || {
         let each = format!("maintenance each --nodes n3 --noout --timeout 100s {REBOOT}");
@@ -169,7 +185,7 @@ fn the_last_osd_does_not_start(lab: &Lab) -> Result<()> {
         "mv keyring /var/lib/ceph/osd/ceph-2; systemctl reset-failed; systemctl restart ceph-osd@2",
     )?;
     expect(lab, &format!("maintenance each --resume {REBOOT}"), 0, &["are done"])?;
-    ensure!(flagged(lab)? == ["osd.0"] && times_marked_out(lab)? == 0);
+    require_untouched(lab, &["osd.0"], &before)?;
     longest_pause_ms(lab, now_ms()).map(drop)
 }
 
