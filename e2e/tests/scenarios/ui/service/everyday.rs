@@ -20,6 +20,8 @@ const INSTALL_PVE_MANAGER: &str = "printf 'Package: pve-manager\\nStatus: instal
 fn a_guest_is_restored_a_link_is_chosen_and_a_crash_is_dismissed() -> Result<()> {
     let mut site = Site::up("page-everyday")?;
     site.lab.on_every_host(|host| host.sh(INSTALL_PVE_MANAGER).map(drop))?;
+    // Without their bridge, the page would list the guests as unable to start.
+    site.lab.on_every_host(|host| host.sh("ip link add vmbr0 type bridge").map(drop))?;
     for (node, id, name) in [("n1", 100, "web"), ("n2", 101, "mail"), ("n3", 102, "db")] {
         site.lab.host(node)?.sh(&format!("qm create {id} --name {name} && qm start {id}"))?;
     }
