@@ -21,7 +21,8 @@ const BACK: &str = "#back";
 #[serde(deny_unknown_fields)]
 pub struct Press {
     /// The value of `do` in the button's address, or `Approve`.
-    press: String,
+    #[serde(rename = "press")]
+    button: String,
     /// The tab that has the button, unless that is the first one.
     tab: Option<String>,
     /// A selector of an element around the button.
@@ -54,7 +55,7 @@ impl Press {
         if let Some(tab) = &self.tab {
             reader.click(&format!(".tabs [href^={tab}]"))?;
         }
-        if self.press == "Approve" {
+        if self.button == "Approve" {
             reader.click("#waiting a")?;
             reader.click("#approve button")?;
         } else {
@@ -69,8 +70,9 @@ impl Press {
     }
 
     fn start(&self, reader: &mut Reader<'_>) -> Result<()> {
-        let Self { press, within, .. } = self;
-        reader.click(&format!("{within} :is([href$='do={press}'], [formaction$='do={press}'])"))?;
+        let Self { button, within, .. } = self;
+        reader
+            .click(&format!("{within} :is([href$='do={button}'], [formaction$='do={button}'])"))?;
         reader.wait_for("#action, #run")?;
         if !reader.has("#action")? {
             return Ok(());
