@@ -14,7 +14,7 @@ use pvecm_e2e::network::{self, Network};
 use pvecm_e2e::previous_release::Previous;
 use pvecm_e2e::state::StateDir;
 use pvecm_e2e::supervisor::{self, Life};
-use pvecm_e2e::{Lab, Level, Lifetime, Options, binaries, chart, relay};
+use pvecm_e2e::{Lab, Level, Lifetime, Options, acceptance, binaries, chart, relay};
 
 use crate::demo;
 
@@ -125,6 +125,12 @@ enum Action {
     },
     /// Stop the lab and delete all its state.
     Down,
+    /// Test pvecm-operator on three or four fresh Proxmox VE hosts, and write a report.
+    #[command(
+        hide = true,
+        override_usage = "cargo xtask acceptance [OPTIONS] <NODE> <NODE> <NODE> [NODE]"
+    )]
+    Acceptance(acceptance::Arguments),
     /// Generate the files in manifests/ from the chart.
     #[command(hide = true)]
     Render,
@@ -188,6 +194,7 @@ impl Arguments {
                 })?;
             }
             Action::Down => Lab::down(name)?,
+            Action::Acceptance(arguments) => return arguments.run(),
             Action::Render => render()?,
             Action::Previous => Previous::find().map(drop)?,
             Action::Supervise { bound, way_out } => {

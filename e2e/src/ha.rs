@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use crate::hosts::Host;
+use crate::hosts::{Host, Shell};
 use crate::lab::Lab;
 use crate::wait::wait_until;
 
@@ -123,12 +123,16 @@ pub fn crm_log(host: &Host<'_>) -> Result<String> {
 pub fn expired_watchdogs(lab: &Lab) -> Result<Vec<String>> {
     let mut expired = Vec::new();
     for host in running_nodes(lab)? {
-        let log = host.run(&["journalctl", "--unit=watchdog-mux", "--output=cat"])?;
-        if log.contains("watchdog expired") {
+        if has_expired_watchdog(&host)? {
             expired.push(host.name().to_owned());
         }
     }
     Ok(expired)
+}
+
+pub(crate) fn has_expired_watchdog(host: &dyn Shell) -> Result<bool> {
+    let log = host.run(&["journalctl", "--unit=watchdog-mux", "--output=cat"])?;
+    Ok(log.contains("watchdog expired"))
 }
 
 fn running_nodes(lab: &Lab) -> Result<Vec<Host<'_>>> {

@@ -7,8 +7,10 @@
 //! and the state directory remain, and both are named after the lab ([`state`]).
 //!
 //! Start reading at [`lab::Lab`], which scenarios use. This crate uses no address in the machine's
-//! own network, except that of an external API server if one is configured ([`relay`]).
+//! own network, except that of an external API server if one is configured ([`relay`]), and the hosts
+//! that an [`acceptance`] run is given.
 
+pub mod acceptance;
 pub mod agents;
 pub mod binaries;
 pub mod chart;
@@ -28,6 +30,7 @@ pub mod record;
 pub mod relay;
 pub mod server;
 pub mod state;
+pub mod steps;
 pub mod supervisor;
 mod verdict;
 pub mod wait;

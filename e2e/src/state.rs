@@ -25,6 +25,13 @@ const RESERVED_CGROUPS: &str = "cgroups";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StateDir {
     name: String,
+    path: PathBuf,
+}
+
+impl AsRef<Path> for StateDir {
+    fn as_ref(&self) -> &Path {
+        &self.path
+    }
 }
 
 impl StateDir {
@@ -36,7 +43,7 @@ impl StateDir {
             fits && plain,
             "invalid lab name `{name}`: use 1 to 24 lower-case letters, digits and dashes"
         );
-        Ok(Self { name: name.to_owned() })
+        Ok(Self { name: name.to_owned(), path: Path::new(STATE_ROOT).join(name) })
     }
 
     /// The lab's name.
@@ -48,7 +55,7 @@ impl StateDir {
     /// The directory itself.
     #[must_use]
     pub fn path(&self) -> PathBuf {
-        Path::new(STATE_ROOT).join(&self.name)
+        self.path.clone()
     }
 
     /// The path of a file or directory in the lab's state directory.

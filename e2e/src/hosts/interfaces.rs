@@ -11,7 +11,7 @@ const RESET_UNIT: &str = include_str!("units/lab-nics.service");
 /// Proxmox VE orders the network before its daemons. Debian's package does not.
 const ORDER: &str = "[Unit]\nWants=network.target\nAfter=local-fs.target\nBefore=network.target network-online.target\n";
 /// The last option makes Debian's ifupdown2 keep the guests' ports at a reload, as Proxmox's does.
-const BRIDGE_OPTIONS: &str =
+pub const BRIDGE_OPTIONS: &str =
     "\tbridge-stp off\n\tbridge-fd 0\n\tbridge-ports-condone-regex ^(tap|veth|fwpr)\n";
 const SPARE_CARDS: &str =
     "iface net0 inet manual\n\niface net1 inet manual\n\niface net2 inet manual\n\n";

@@ -11,6 +11,8 @@ mod machine;
 pub mod overlay;
 pub mod own_kernel;
 pub mod root;
+mod shell;
+mod ssh;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -25,6 +27,8 @@ use nix::unistd::Pid;
 use self::disk::Layers;
 pub use self::interfaces::Layout;
 pub use self::machine::{Machine, WITNESS_NUMBER, hosts_file, machines};
+pub use self::shell::Shell;
+pub use self::ssh::SshHost;
 use crate::command::{self, Output};
 use crate::network::{self, Network};
 use crate::state::StateDir;
@@ -259,19 +263,19 @@ impl<'lab> Host<'lab> {
         self.supervisor.is_running(self.name())
     }
 
-    /// Runs a command on the host. A non-zero exit code is not an error; see [`Output::success`].
+    /// See [`Shell::exec`].
     pub fn exec(&self, argv: &[&str]) -> Result<Output> {
-        command::output(&mut self.command(argv)?)
+        Shell::exec(self, argv)
     }
 
-    /// Runs a command on the host and returns its standard output. Fails if the command fails.
+    /// See [`Shell::run`].
     pub fn run(&self, argv: &[&str]) -> Result<String> {
-        command::run(&mut self.command(argv)?).with_context(|| format!("on {}", self.name()))
+        Shell::run(self, argv)
     }
 
-    /// Like [`Self::run`], for a shell script.
+    /// See [`Shell::sh`].
     pub fn sh(&self, script: &str) -> Result<String> {
-        self.run(&["sh", "-ec", script])
+        Shell::sh(self, script)
     }
 
     /// Builds a command that runs `argv` on the host, for callers that handle its streams
@@ -291,15 +295,9 @@ impl<'lab> Host<'lab> {
         Ok(command)
     }
 
-    /// Atomically writes a file on the running host, and creates its directory if needed.
+    /// See [`Shell::write_file`].
     pub fn write_file(&self, path: &str, content: &[u8], mode: u32) -> Result<()> {
-        let script = "mkdir -p \"$(dirname \"$1\")\" && t=$(mktemp \"$1.XXXXXX\") && cat > \"$t\" \
-                      && chmod \"$2\" \"$t\" && mv \"$t\" \"$1\"";
-        let mode = format!("{mode:o}");
-        let mut command = self.command(&["sh", "-ec", script, "sh", path, &mode])?;
-        command::run_with_input(&mut command, content)
-            .map(|_| ())
-            .with_context(|| format!("could not write {path} on {}", self.name()))
+        Shell::write_file(self, path, content, mode)
     }
 
     /// Installs packages or package files with apt, as an administrator would.
@@ -382,6 +380,16 @@ impl<'lab> Host<'lab> {
 
     fn disk(&self, part: &str) -> PathBuf {
         self.lab.join("hosts").join(self.name()).join(part)
+    }
+}
+
+impl Shell for Host<'_> {
+    fn name(&self) -> &str {
+        Host::name(self)
+    }
+
+    fn command(&self, argv: &[&str]) -> Result<Command> {
+        Host::command(self, argv)
     }
 }
 

@@ -31,7 +31,7 @@ const AGENT_DROP_IN: &str = include_str!("units/pvecm-agent.conf");
 /// A systemd-tmpfiles rule that copies the boot ID at each boot. The lab's drop-in for the agent's
 /// unit mounts the copy.
 const COPY_BOOT_ID: &str = "C /run/boot_id - - - - /proc/sys/kernel/random/boot_id\n";
-const RECORDER_UNIT: &str = include_str!("units/pvecm-recorder.service");
+pub(crate) const RECORDER_UNIT: &str = include_str!("units/pvecm-recorder.service");
 
 /// Writes the files that every host of a lab has on top of the root.
 pub fn write_layer(layer: &Path, hosts_file: &str) -> Result<()> {

@@ -3,16 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::node::Node;
 use super::{ha, volumes};
-use crate::hosts::Host;
-use crate::state::StateDir;
+use crate::hosts::Shell;
 
-/// The file in the lab's directory with the remembered guests.
+/// The file with the remembered guests.
 const RECORD: &str = "guests.json";
 
 /// Prints the digest and the path of every guest's files.
@@ -45,23 +45,24 @@ struct Guest {
 
 /// Records the guests that a host has now, in place of those that it had before. The judge then
 /// requires them unchanged, and on this host unless HA manages them. Those that run now must keep running.
-pub fn remember_guests(lab: &StateDir, host: &Host<'_>) -> Result<()> {
+pub fn remember_guests(directory: &impl AsRef<Path>, host: &dyn Shell) -> Result<()> {
+    let directory = directory.as_ref();
     let nodes = [Node::of(host)?];
-    let mut guests = remembered(lab)?;
+    let mut guests = remembered(directory)?;
     guests.retain(|_, guest| guest.host != host.name());
     let running = running_on(&nodes[0])?;
     for (id, guest) in seen_by(&nodes[0], &nodes)? {
         let has_run = running.contains(&id);
         guests.insert(id, Guest { has_run, ..guest });
     }
-    Ok(fs::write(lab.join(RECORD), serde_json::to_vec(&guests)?)?)
+    Ok(fs::write(directory.join(RECORD), serde_json::to_vec(&guests)?)?)
 }
 
 /// Checks that a node sees the remembered guests of all these nodes, and those that HA manages.
-pub(super) fn compare(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Result<()> {
+pub(super) fn compare(directory: &Path, node: &Node<'_>, nodes: &[Node<'_>]) -> Result<()> {
     let present = seen_by(node, nodes)?;
     let under_ha = ha::resources(node)?;
-    for (id, before) in remembered(lab)? {
+    for (id, before) in remembered(directory)? {
         let may_move = under_ha.contains(&id);
         if !may_move && !nodes.iter().any(|node| node.host.name() == before.host) {
             continue;
@@ -79,13 +80,13 @@ pub(super) fn compare(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Re
 
 /// Checks that a node runs only guests whose configuration it has, and all of those that ran before.
 /// /etc/pve has each ID once, so no guest runs twice if all nodes pass.
-pub(super) fn check_processes(lab: &StateDir, node: &Node<'_>) -> Result<()> {
+pub(super) fn check_processes(directory: &Path, node: &Node<'_>) -> Result<()> {
     let own = seen_by(node, std::slice::from_ref(node))?;
     let running = running_on(node)?;
     for id in &running {
         ensure!(own.contains_key(id), "{id} runs here, but this node lacks its configuration");
     }
-    for (id, before) in remembered(lab)? {
+    for (id, before) in remembered(directory)? {
         let should_run = before.has_run && own.contains_key(&id);
         ensure!(!should_run || running.contains(&id), "{id} has stopped");
     }
@@ -101,8 +102,8 @@ fn running_on(node: &Node<'_>) -> Result<BTreeSet<String>> {
     Ok(node.host.sh(LIST_RUNNING)?.lines().map(str::to_owned).collect())
 }
 
-fn remembered(lab: &StateDir) -> Result<Guests> {
-    let path = lab.join(RECORD);
+fn remembered(directory: &Path) -> Result<Guests> {
+    let path = directory.join(RECORD);
     if path.exists() { Ok(serde_json::from_slice(&fs::read(path)?)?) } else { Ok(Guests::new()) }
 }
 

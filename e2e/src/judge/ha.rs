@@ -22,12 +22,13 @@ pub(super) fn check(node: &Node<'_>, nodes: &[Node<'_>]) -> Result<()> {
         return Ok(());
     }
     let manager = node.read_json("ha/manager_status")?;
-    ensure!(is_fresh(&manager), "the master's status is old: {manager}");
+    let now: i64 = node.host.run(&["date", "+%s"])?.trim().parse()?;
+    ensure!(is_fresh(&manager, now), "the master's status is old: {manager}");
     ensure!(manager["disarm"].is_null(), "HA is disarmed: {manager}");
     let state = &manager["node_status"][&node.name];
     ensure!(state == "online", "the master lists the node as {state}");
     let lrm = node.read_json("local/lrm_status")?;
-    ensure!(is_fresh(&lrm) && lrm["mode"] == "active", "the LRM does not work: {lrm}");
+    ensure!(is_fresh(&lrm, now) && lrm["mode"] == "active", "the LRM does not work: {lrm}");
     for resource in resources {
         let service = &manager["service_status"][&resource];
         ensure!(service["state"] == "started", "{resource} is not started: {service}");
@@ -40,7 +41,6 @@ pub(super) fn check(node: &Node<'_>, nodes: &[Node<'_>]) -> Result<()> {
     Ok(())
 }
 
-fn is_fresh(status: &Value) -> bool {
-    let now = jiff::Timestamp::now().as_second();
+fn is_fresh(status: &Value, now: i64) -> bool {
     status["timestamp"].as_i64().is_some_and(|written| now - written <= FRESH_SECONDS)
 }

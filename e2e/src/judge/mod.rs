@@ -9,6 +9,7 @@ mod node;
 mod peers;
 mod volumes;
 
+use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -16,8 +17,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 
 pub use self::guests::remember_guests;
 use self::node::Node;
-use crate::hosts::Host;
-use crate::state::StateDir;
+use crate::hosts::Shell;
 use crate::wait::wait_until;
 
 /// The time in which a trial must succeed. Proxmox VE's firewall follows a change within 10 s.
@@ -27,12 +27,14 @@ const HA_PATIENCE: Duration = Duration::from_secs(240);
 
 /// Fails unless these hosts, and no others, work together as a cluster. A single host may also be
 /// standalone. The error has one line for each trial that failed on a node.
-pub fn examine(lab: &StateDir, hosts: &[Host<'_>]) -> Result<()> {
-    let nodes = hosts.iter().map(Node::of).collect::<Result<Vec<_>>>()?;
+/// The directory has the guests of [`remember_guests`].
+pub fn examine(directory: &impl AsRef<Path>, hosts: &[impl Shell]) -> Result<()> {
+    let directory = directory.as_ref();
+    let nodes = hosts.iter().map(|host| Node::of(host)).collect::<Result<Vec<_>>>()?;
     let mut findings = Vec::new();
     thread::scope(|scope| {
         let running: Vec<_> =
-            nodes.iter().map(|node| scope.spawn(|| findings_on(lab, node, &nodes))).collect();
+            nodes.iter().map(|node| scope.spawn(|| findings_on(directory, node, &nodes))).collect();
         for trials in running {
             findings.extend(trials.join().map_err(|_| anyhow!("a trial panicked"))?);
         }
@@ -43,7 +45,7 @@ pub fn examine(lab: &StateDir, hosts: &[Host<'_>]) -> Result<()> {
 }
 
 /// Runs all trials from one node.
-fn findings_on(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Vec<String> {
+fn findings_on(directory: &Path, node: &Node<'_>, nodes: &[Node<'_>]) -> Vec<String> {
     let began = Instant::now();
     let mut findings = Vec::new();
     let mut attempt = |what: &str, patience: Duration, trial: &dyn Fn() -> Result<()>| {
@@ -60,10 +62,10 @@ fn findings_on(lab: &StateDir, node: &Node<'_>, nodes: &[Node<'_>]) -> Vec<Strin
         attempt(&format!("TLS to {}", peer.name), PATIENCE, &|| peers::shake_hands(node, peer));
     }
     attempt("HA", HA_PATIENCE, &|| ha::check(node, nodes));
-    attempt("the comparison of guests", PATIENCE, &|| guests::compare(lab, node, nodes));
+    attempt("the comparison of guests", PATIENCE, &|| guests::compare(directory, node, nodes));
     // HA starts a guest only after it has recovered it, so this trial's time begins now.
     let patience = began.elapsed() + PATIENCE;
-    attempt("the check of running guests", patience, &|| guests::check_processes(lab, node));
+    attempt("the check of running guests", patience, &|| guests::check_processes(directory, node));
     attempt("the check of volumes", patience, &|| guests::check_volumes(node));
     findings
 }

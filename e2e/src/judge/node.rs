@@ -6,18 +6,18 @@ use std::net::IpAddr;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-use crate::hosts::Host;
+use crate::hosts::Shell;
 
 pub(super) struct Node<'lab> {
-    pub host: Host<'lab>,
+    pub host: &'lab dyn Shell,
     /// The present host name. After a rename it differs from the lab's name for the host.
     pub name: String,
 }
 
 impl<'lab> Node<'lab> {
-    pub fn of(host: &Host<'lab>) -> Result<Self> {
+    pub fn of(host: &'lab dyn Shell) -> Result<Self> {
         let name = host.run(&["hostname", "--short"])?.trim().to_owned();
-        Ok(Self { host: *host, name })
+        Ok(Self { host, name })
     }
 
     /// Reads a file below /etc/pve. A missing file is empty, as it is for Proxmox VE.

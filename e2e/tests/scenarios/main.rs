@@ -1,6 +1,7 @@
 //! End-to-end scenarios in the lab, with a real API server, systemd hosts and Debian's corosync.
 //! There is one module per feature.
 
+mod acceptance;
 mod adoption;
 mod agent_memory;
 mod apply;

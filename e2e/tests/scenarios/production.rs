@@ -6,19 +6,21 @@ mod commands;
 mod front;
 mod page;
 mod site;
-mod step;
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::hosts::Layout;
+use pvecm_e2e::steps;
 use pvecm_e2e::{Lab, Level, Lifetime, Options};
 
 pub use self::site::ROUTER;
-use self::step::Step;
+use self::site::{LabAction, Production};
 use crate::ssh::workstation::expect_on;
 use crate::support::faults;
 use crate::wording;
+
+type Step = steps::Step<LabAction>;
 
 /// Names the step to begin with. The lab then stays up, and the next run continues in it.
 const FROM_STEP: &str = "PVECM_FROM_STEP";
@@ -28,7 +30,7 @@ const IDLE_PERIOD: Duration = Duration::from_secs(140);
 
 #[test]
 fn everyday_commands_leave_a_working_cluster() -> Result<()> {
-    let mut steps = Step::all()?;
+    let mut steps = all_steps()?;
     steps.retain(|step| step.short);
     run(site::options("prod-short", &[("n3", Layout::Bond)]), &steps)
 }
@@ -37,23 +39,23 @@ fn everyday_commands_leave_a_working_cluster() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn every_command_leaves_a_working_cluster() -> Result<()> {
     let options = site::options("prod", &[("n3", Layout::Bond), ("n4", Layout::Vlans)]);
-    run(Options { level: Level::Hosts, ..options }, &Step::all()?)
+    run(Options { level: Level::Hosts, ..options }, &all_steps()?)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn pvecmctl_works_on_a_node_without_the_server() -> Result<()> {
     let lab = site::build(Options { level: Level::Hosts, ..site::options("prod-ctl", &[]) })?;
-    run_in(&lab, &Step::all()?[..1])?;
+    run_in(&lab, &all_steps()?[..1])?;
     front::run(&lab)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn every_button_leaves_a_working_cluster() -> Result<()> {
-    let mut steps = Step::all()?;
+    let mut steps = all_steps()?;
     steps.retain(|step| SET_UP.contains(&step.name.as_str()));
-    steps.extend(Step::of_file(page::STEPS)?);
+    steps.extend(read_steps(page::STEPS)?);
     run(Options { level: Level::Hosts, ..site::options("prod-page", &[]) }, &steps)
 }
 
@@ -78,8 +80,8 @@ fn a_node_is_separated_by_hand() -> Result<()> {
 /// Builds four nodes with a QDevice, and takes one step of `manual_removals.yaml`.
 fn remove_by_hand(lab: &str, removal: &str) -> Result<()> {
     let names = [SET_UP.as_slice(), &["apply", "node-add", "qdevice-add", removal]].concat();
-    let mut steps = Step::all()?;
-    steps.extend(Step::of_file("manual_removals.yaml")?);
+    let mut steps = all_steps()?;
+    steps.extend(read_steps("manual_removals.yaml")?);
     steps.retain(|step| names.contains(&step.name.as_str()));
     ensure!(steps.len() == names.len(), "a step of {names:?} is missing");
     run(site::options(lab, &[]), &steps)
@@ -90,7 +92,7 @@ fn remove_by_hand(lab: &str, removal: &str) -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn an_idle_cluster_raises_no_alarm() -> Result<()> {
     let lab = site::build(site::options("prod-idle", &[]))?;
-    let mut steps = Step::all()?;
+    let mut steps = all_steps()?;
     steps.retain(|step| SET_UP.contains(&step.name.as_str()));
     run_in(&lab, &steps)?;
     let listed = || anyhow::Ok([faults(&lab, "problems")?, faults(&lab, "problemHistory")?]);
@@ -118,11 +120,19 @@ fn run(options: Options, steps: &[Step]) -> Result<()> {
     run_in(&lab, &steps[first..])
 }
 
+fn read_steps(file: &str) -> Result<Vec<Step>> {
+    steps::read(&format!("e2e/tests/scenarios/production/{file}"))
+}
+
+fn all_steps() -> Result<Vec<Step>> {
+    steps::read(steps::PRODUCTION)
+}
+
 fn run_in(lab: &Lab, steps: &[Step]) -> Result<()> {
     let mut printed = Vec::new();
     for step in steps {
         let began = Instant::now();
-        if let Err(error) = step.run(lab, &mut printed) {
+        if let Err(error) = step.run(&Production(lab), &mut printed) {
             site::print_state(lab);
             return Err(error).with_context(|| format!("in the step `{}`", step.name));
         }

@@ -12,6 +12,7 @@ use anyhow::{Context, Result, ensure};
 use pvecm_e2e::Release;
 use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::record::Record;
+use pvecm_e2e::steps::status;
 use pvecm_e2e::wait::wait_until;
 use serde_json::{Value, json};
 
@@ -219,14 +220,7 @@ pub fn journals(lab: &Lab, lines: u16) -> String {
 
 /// A condition of the cluster: status, reason, message.
 pub fn condition(lab: &Lab, kind: &str) -> Result<(String, String, String)> {
-    let cluster = get(lab, &["pvecluster", CLUSTER])?;
-    let generation = cluster["metadata"]["generation"].as_i64();
-    let conditions = cluster["status"]["conditions"].as_array().cloned().unwrap_or_default();
-    let found = conditions
-        .iter()
-        .find(|c| c["type"] == kind && c["observedGeneration"].as_i64() == generation);
-    let text = |key: &str| found.and_then(|c| c[key].as_str()).unwrap_or_default().to_owned();
-    Ok((text("status"), text("reason"), text("message")))
+    Ok(status::condition(&get(lab, &["pvecluster", CLUSTER])?, kind))
 }
 
 /// Waits until a condition of the cluster has this reason.
@@ -260,15 +254,12 @@ pub fn changes(lab: &Lab) -> Result<Vec<Value>> {
 
 /// Reads a host's recorder log.
 pub fn record(lab: &Lab, host: &str) -> Result<Record> {
-    Record::parse(&lab.host(host)?.run(&["cat", "/var/log/pvecm-recorder.jsonl"])?)
+    Record::parse(&lab.host(host)?.run(&["cat", RECORD_FILE])?)
 }
 
 /// The problems other than risks in a list of the cluster's status.
 pub fn faults(lab: &Lab, list: &str) -> Result<Vec<Value>> {
-    let clusters = get(lab, &["pveclusters"])?;
-    let clusters = clusters["items"].as_array().into_iter().flatten();
-    let all = clusters.flat_map(|cluster| cluster["status"][list].as_array().into_iter().flatten());
-    Ok(all.filter(|problem| problem["severity"] != "Risk").cloned().collect())
+    Ok(status::faults(&get(lab, &["pveclusters"])?, list))
 }
 
 /// Checks that these hosts work together, whatever the product says. Each lab does that by itself
@@ -451,3 +442,6 @@ pub fn wait_for(lab: &Lab, name: &str, script: &str) -> Result<()> {
         host.sh(script).map(drop).map_err(|error| format!("{error:#}"))
     })
 }
+
+/// The file of each host's recorder.
+pub const RECORD_FILE: &str = "/var/log/pvecm-recorder.jsonl";

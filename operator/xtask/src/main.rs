@@ -1,5 +1,6 @@
 //! `cargo xtask`: the entry point for developers and continuous integration.
 
+mod acceptance;
 mod advisories;
 mod bench;
 mod cargo;
@@ -55,6 +56,13 @@ enum Command {
     #[command(disable_help_flag = true)]
     Lab {
         /// The arguments for the lab.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<String>,
+    },
+    /// Test the product on three or four fresh Proxmox VE hosts over SSH, and write a report.
+    #[command(disable_help_flag = true)]
+    Acceptance {
+        /// The hosts and options. See `cargo xtask acceptance --help`.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
@@ -176,6 +184,7 @@ fn main() -> Result<ExitCode> {
             }
             cargo::lab(&arguments)
         }
+        Command::Acceptance { arguments } => acceptance::run(arguments),
         Command::Fuzz { target, seconds } => {
             packages::ensure()?;
             fuzz::run(target.as_deref(), seconds).map(|()| ExitCode::SUCCESS)

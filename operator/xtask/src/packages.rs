@@ -38,6 +38,7 @@ const FOR_RUNNING: &[&str] = &[
     "iproute2",
     "iptables",
     "mmdebstrap",
+    "openssh-client",
     "openssl",
     "systemd-container",
     "util-linux",

@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use pvecm_e2e::{binaries, command};
 
-use super::step::Step;
+use super::{Step, all_steps};
 
 /// The commands that change neither a cluster nor its spec.
 const CHANGE_NOTHING: [&str; 16] = [
@@ -34,7 +34,7 @@ const PAGE: &str = "ui";
 
 #[test]
 fn each_command_that_changes_a_cluster_has_a_step() -> Result<()> {
-    let steps = Step::all()?;
+    let steps = all_steps()?;
     let lines: Vec<&str> = steps.iter().flat_map(Step::command_lines).collect();
     let mut missing = commands_below("")?;
     for exempt in CHANGE_NOTHING.into_iter().chain([REBUILD, PAGE]) {

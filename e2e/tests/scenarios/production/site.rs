@@ -1,13 +1,21 @@
 //! The production lab's machines before the first command: four standalone nodes without DNS, and
 //! the witness `w1`.
 
-use anyhow::Result;
-use pvecm_e2e::hosts::{Layout, interfaces};
-use pvecm_e2e::network::CONTROL_ADDRESS;
-use pvecm_e2e::{Host, Lab, Level, Options, command, ha, server};
+use std::path::PathBuf;
+use std::time::Duration;
 
-use crate::ssh::workstation::{PACKAGE, install_plugin, pvecm_on};
-use crate::support::{in_lab, journals};
+use anyhow::{Result, ensure};
+use pvecm_e2e::command::Output;
+use pvecm_e2e::hosts::{Layout, Shell, interfaces};
+use pvecm_e2e::network::CONTROL_ADDRESS;
+use pvecm_e2e::steps::Site;
+use pvecm_e2e::{Host, Lab, Level, Options, command, ha, server, wait_until};
+use serde::Deserialize;
+
+use super::page::Press;
+use crate::health;
+use crate::ssh::workstation::{PACKAGE, install_plugin, pvecm_on, run_named};
+use crate::support::{RECORD_FILE, in_lab, journals, kubectl};
 
 /// Makes the lab's control network a router between the two management networks.
 pub const ROUTER: &str =
@@ -16,6 +24,90 @@ pub const ROUTER: &str =
 /// The nodes change their addresses and host keys, so the workstation remembers none.
 const SSH_CONFIG: &str =
     "StrictHostKeyChecking accept-new\nUserKnownHostsFile /dev/null\nLogLevel ERROR\n";
+
+/// The time until a command has shut a node down.
+const SHUTDOWN: Duration = Duration::from_mins(8);
+
+/// The production lab, as steps use it.
+pub struct Production<'lab>(pub &'lab Lab);
+
+/// The actions that only a lab allows.
+#[derive(Deserialize)]
+#[serde(untagged, deny_unknown_fields, rename_all_fields = "camelCase")]
+pub enum LabAction {
+    /// Uses a button of the server's page.
+    Page(Press),
+    /// Like `crash`, and the kernel's network devices of the host answer no more either.
+    Unplug {
+        unplug: String,
+    },
+    PlugIn {
+        plug_in: String,
+    },
+    Reinstall {
+        reinstall: String,
+    },
+}
+
+impl Site for Production<'_> {
+    type OwnAction = LabAction;
+
+    fn nodes(&self) -> Vec<String> {
+        ["n1", "n2", "n3", "n4"].map(String::from).to_vec()
+    }
+
+    fn host(&self, name: &str) -> Result<Box<dyn Shell + '_>> {
+        Ok(Box::new(if name == "desk" { desk(self.0)? } else { self.0.host(name)? }))
+    }
+
+    fn directory(&self) -> PathBuf {
+        self.0.state().path()
+    }
+
+    fn record_file(&self) -> &'static str {
+        RECORD_FILE
+    }
+
+    fn pvecmctl(&self, arguments: &str) -> Result<Output> {
+        run_named(&desk(self.0)?, "pvecmctl", arguments)
+    }
+
+    fn kubectl(&self, arguments: &[&str]) -> Result<String> {
+        kubectl(self.0, arguments)
+    }
+
+    fn crash(&self, name: &str) -> Result<()> {
+        self.0.host(name)?.crash()
+    }
+
+    fn boot(&self, name: &str) -> Result<()> {
+        self.0.host(name)?.boot()
+    }
+
+    /// A lab's host stays off until it is switched on.
+    fn await_reboot(&self, name: &str, has_command_ended: &dyn Fn() -> bool) -> Result<()> {
+        let host = self.0.host(name)?;
+        wait_until(SHUTDOWN, &format!("the reboot of {name}"), || {
+            let is_over = has_command_ended() || matches!(host.is_on(), Ok(false));
+            is_over.then_some(()).ok_or_else(|| "it is on".to_owned())
+        })?;
+        ensure!(!host.is_on()?, "{name} has not rebooted");
+        host.boot()
+    }
+
+    fn act(&self, action: &LabAction, printed: &mut Vec<String>) -> Result<()> {
+        match action {
+            LabAction::Page(press) => press.run(self.0, printed),
+            LabAction::Unplug { unplug } => health::crash(self.0, unplug),
+            LabAction::PlugIn { plug_in } => health::boot(self.0, plug_in),
+            LabAction::Reinstall { reinstall: name } => {
+                self.0.wipe(name)?;
+                self.boot(name)?;
+                set_up_node(self.0, &self.0.host(name)?)
+            }
+        }
+    }
+}
 
 pub fn options(name: &str, own_kernel: &[(&str, Layout)]) -> Options {
     let own_kernel = own_kernel.iter().map(|(host, layout)| ((*host).to_owned(), *layout));
@@ -49,7 +141,7 @@ pub fn build(options: Options) -> Result<Lab> {
 }
 
 /// Gives a new installation its network and HA, and lets the workstation log in.
-pub fn set_up_node(lab: &Lab, node: &Host<'_>) -> Result<()> {
+fn set_up_node(lab: &Lab, node: &Host<'_>) -> Result<()> {
     interfaces::install(node)?;
     allow_login(lab, node)?;
     node.sh(": > /etc/resolv.conf")?;

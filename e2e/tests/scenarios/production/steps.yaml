@@ -1,4 +1,5 @@
-# The steps of the production scenario. step.rs describes the keys.
+# The steps of the production scenario. e2e/src/steps describes the keys.
+# The acceptance run takes some of them by name (e2e/src/acceptance/steps.yaml).
 # The guests are stand-ins: they have files, and a process that does nothing.
 
 - name: create

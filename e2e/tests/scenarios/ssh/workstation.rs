@@ -4,6 +4,7 @@ use std::fs;
 
 use anyhow::{Result, ensure};
 use pvecm_e2e::command::Output;
+use pvecm_e2e::steps::matching;
 use pvecm_e2e::{Host, Lab, Level, Options, binaries};
 
 use crate::adoption::{form, plain};
@@ -80,7 +81,7 @@ pub fn pvecm_on(host: &Host<'_>, arguments: &str) -> Result<Output> {
 }
 
 /// The plugin chooses its words by the name under which it is started.
-fn run_named(host: &Host<'_>, name: &str, arguments: &str) -> Result<Output> {
+pub fn run_named(host: &Host<'_>, name: &str, arguments: &str) -> Result<Output> {
     let line = format!(r#"bash -c 'exec -a "$0" kubectl-pvecm "$@"' {name} {arguments} 2>&1"#);
     let output = host.exec(&["setsid", "--wait", "sh", "-c", &line])?;
     println!("$ {name} {arguments}\n{}", output.stdout);
@@ -105,21 +106,4 @@ pub fn repeats_no_line(output: &str) -> Result<()> {
 /// Like [`expect`], on another host.
 pub fn expect_on(host: &Host<'_>, arguments: &str, code: i32, phrases: &[&str]) -> Result<String> {
     matching(pvecm_on(host, arguments)?, code, phrases)
-}
-
-/// Like [`expect_on`], with the words of `pvecmctl`.
-pub fn expect_of_pvecmctl(
-    host: &Host<'_>,
-    arguments: &str,
-    code: i32,
-    phrases: &[&str],
-) -> Result<String> {
-    matching(run_named(host, "pvecmctl", arguments)?, code, phrases)
-}
-
-fn matching(output: Output, code: i32, phrases: &[&str]) -> Result<String> {
-    let words = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
-    let rest = phrases.iter().try_fold(&*words, |rest, it| Some(rest.split_once(it)?.1));
-    ensure!(output.code == code && rest.is_some(), "expected {code} and {phrases:?}: {output:?}");
-    Ok(output.stdout)
 }
