@@ -5,7 +5,7 @@ use std::time::Duration;
 use kube::ResourceExt as _;
 use pvecm_core::change::Risk;
 use pvecm_core::health::Code;
-use pvecm_core::reason::is_hold;
+use pvecm_core::reason::{Reason, is_hold};
 use pvecm_crds::change::StageResult;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster, PveHost};
@@ -85,6 +85,9 @@ impl State {
             stuck("not Ready", HEALTH_GRACE)
         } else if let Some(change) = snapshot.open().or_else(|| reported_change(snapshot)) {
             Self::Working(progress(change))
+        } else if ready.reason == Reason::ChangeInProgress.as_str() && !terms::are_technical() {
+            // The change is not listed yet. Only its plan can be put into plain words.
+            Self::Working("waiting for the server".to_owned())
         } else {
             Self::Working(ready.message.clone())
         }
