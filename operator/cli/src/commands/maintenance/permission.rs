@@ -114,7 +114,7 @@ impl Gate {
             "{node} keeps its request to go down, and no change starts; end that with `{}`",
             self.end_command()
         ));
-        self.begin(node, moves_ha_guests, Duration::ZERO).await?;
+        Box::pin(self.begin(node, moves_ha_guests, Duration::ZERO)).await?;
         output::say(format!("{node} may go down. Afterwards run `{}`", self.end_command()))
     }
 

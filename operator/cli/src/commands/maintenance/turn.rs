@@ -39,7 +39,7 @@ impl Turn<'_> {
         let node = self.node;
         // Ceph and HA need some time to recover from the node before.
         if !has_permission {
-            gate.begin(node, moves_ha_guests, gate.timeout).await?;
+            Box::pin(gate.begin(node, moves_ha_guests, gate.timeout)).await?;
         }
         run_state::note_guests(gate).await?;
         if let Some(command) = &self.drain {
