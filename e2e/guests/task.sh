@@ -3,7 +3,7 @@
 
 # For how long a task keeps a guest locked. The history polls /etc/pve more often.
 readonly TASK_SECONDS=${STANDIN_TASK_SECONDS:-2}
-readonly TASK_INDEX=/var/log/pve/tasks/index
+readonly TASK_INDEX=/var/log/pve/tasks/index ACTIVE_TASKS=/var/log/pve/tasks/active
 
 # The guest of this command, its ID, and its configuration on this node.
 guest='' id='' conf=''
@@ -46,11 +46,15 @@ begin_task() {
     read -r -a status </proc/$$/stat
     printf -v upid 'UPID:%s:%08X:%08X:%08X:%s:%s:root@pam:' "$HOST" $$ "${status[21]}" "$EPOCHSECONDS" "$type" "$id"
     [[ -d ${TASK_INDEX%/*} ]] || mkdir -p "${TASK_INDEX%/*}"
-    printf '%s 0\n' "$upid" >>"${TASK_INDEX%/*}/active"
+    { flock 7 && printf '%s 0\n' "$upid" >>"$ACTIVE_TASKS"; } 7>>"$TASK_INDEX"
 }
 
 # Records the result $1, if a task has begun.
 end_task() {
     [[ -n $upid ]] || return 0
-    printf '%s %08X %s\n' "$upid" "$EPOCHSECONDS" "$1" >>"$TASK_INDEX"
+    {
+        flock 7
+        printf '%s %08X %s\n' "$upid" "$EPOCHSECONDS" "$1" >&7
+        sed --in-place "/^$upid /d" "$ACTIVE_TASKS"
+    } 7>>"$TASK_INDEX"
 }
