@@ -108,10 +108,13 @@
 - {name: undo, needs: [second-network]}
 - {name: manual-edit, needs: [second-network]}
 
-# The judge then logs in over that network, as a migration does.
+# The judge then logs in over that network, as a migration does. The firewall's default rules block that.
 - name: migration-set
   needs: [second-network]
   do:
+  - on: [n1]
+    sh: printf '\n[RULES]\nIN ACCEPT -source 10.51.0.0/24 -p tcp -dport 22\n' >> /etc/pve/firewall/cluster.fw
+  - {on: [n1, n2, n3, n4], until: iptables-save | grep -F 10.51.0.0/24}
   - run: migration set --network 10.51.0.0/24 --yes
   - {on: [n3], sh: grep -F 10.51.0.0/24 /etc/pve/datacenter.cfg}
 

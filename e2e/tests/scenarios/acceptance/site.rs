@@ -62,9 +62,10 @@ impl Site {
         command::run(Command::new("ssh-keygen").args(["-q", "-N", "", "-f"]).arg(&key))?;
         let public_key = fs::read_to_string(site.file("key.pub"))?;
         site.lab.on_every_host(|host| install(host, &public_key, hosts == 4))?;
+        // The judge logs in a hundred times after each step, and the default key exchange is slow.
         let config = format!(
             "IdentityFile {}\nIdentitiesOnly yes\nUserKnownHostsFile {}\n\
-             StrictHostKeyChecking accept-new\nLogLevel ERROR\n",
+             StrictHostKeyChecking accept-new\nLogLevel ERROR\nKexAlgorithms curve25519-sha256\n",
             key.display(),
             site.file("known_hosts").display()
         );
