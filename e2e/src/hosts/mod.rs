@@ -210,9 +210,9 @@ impl<'lab> Host<'lab> {
         })
     }
 
-    /// How long a boot or a shutdown may take.
+    /// How long a boot or a shutdown may take. Proxmox VE's real LRM alone waits a minute for a guest.
     fn boot_deadline(&self) -> Duration {
-        Duration::from_secs(if self.has_own_kernel() { 300 } else { 60 })
+        Duration::from_secs(if self.has_own_kernel() { 300 } else { 120 })
     }
 
     /// Fails with the units' log unless the first boot has mounted and filled /etc/pve.
