@@ -8,6 +8,7 @@ use anyhow::{Context, Result};
 
 use crate::binaries;
 use crate::hosts::Host;
+use crate::network::Network;
 
 /// Copies the package into /root under its own name, and returns its path there.
 pub fn upload(host: &Host<'_>) -> Result<String> {
@@ -37,4 +38,13 @@ pub fn install_package(host: &Host<'_>, package: &Path) -> Result<String> {
         format!("{output}{}", journal.unwrap_or_default())
     })?;
     Ok(output)
+}
+
+/// A key stands in for root's password on a machine outside the cluster.
+pub fn allow_login(from: &Host<'_>, to: &Host<'_>) -> Result<()> {
+    let key = from.sh("cat .ssh/id_rsa.pub")?;
+    to.sh(&format!("echo '{}' >> .ssh/authorized_keys2", key.trim()))?;
+    let name = to.name();
+    let address = to.address(Network::Mgmt);
+    from.sh(&format!("ssh-keyscan {name} {address} >> .ssh/known_hosts")).map(drop)
 }

@@ -1,5 +1,6 @@
 //! `pvecm-fleet`, the binary behind `cargo xtask bench fleet`, `cargo xtask bench live`
-//! ([`live`]), `cargo xtask bench history` ([`history`]) and `cargo xtask bench copy`.
+//! ([`live`]), `cargo xtask bench history` ([`history`]), `cargo xtask bench idle` ([`idle`]) and
+//! `cargo xtask bench copy`.
 //!
 //! `fleet` measures the memory and CPU use of the operator and the agent, with one cluster and with
 //! a thousand.
@@ -10,6 +11,7 @@
 
 mod fleet;
 mod history;
+mod idle;
 mod idle_load;
 mod live;
 mod objects;
@@ -33,6 +35,8 @@ enum Benchmark {
     History(history::Args),
     /// Times an outside copy of many guests, beside `tar`.
     Copy(history::Args),
+    /// Measures the idle server and an idle agent, by the number of hosts.
+    Idle(idle::Args),
 }
 
 /// The options of `fleet`.
@@ -73,6 +77,7 @@ fn main() -> Result<()> {
         }
         Benchmark::Live(args) => live::measure(&args),
         Benchmark::History(args) => history::measure(&args),
+        Benchmark::Idle(args) => idle::measure(&args),
         Benchmark::Copy(args) => outside_copy::measure(&args),
     }
 }

@@ -5,6 +5,7 @@
 //! - `plan` measures the planner and the guards by cluster size and kind of change.
 //! - `ui` measures the web pages beside the text commands.
 //! - `fleet` measures the operator and the agent in the lab.
+//! - `idle` measures the idle server and an idle agent, by the number of hosts.
 //! - `live` times changes of a cluster in the lab, beside a bare script and Proxmox's manual order.
 
 use std::collections::BTreeMap;
@@ -85,13 +86,14 @@ pub fn ui() -> Result<()> {
 pub fn in_lab(benchmark: &str, arguments: &[String]) -> Result<ExitCode> {
     packages::ensure()?;
     cargo::build_lab(&["--bin=pvecm-fleet"])?;
-    if !arguments.iter().any(|argument| ["--debug", "--help", "-h"].contains(&argument.as_str())) {
+    let is_debug = arguments.iter().any(|it| ["--debug", "--help", "-h"].contains(&it.as_str()));
+    match (benchmark, is_debug) {
+        ("idle", true) => package::pack_server(package::Build::Debug)?,
+        ("idle", false) => package::build_both(package::Build::Release)?,
+        (_, true) => {}
         // These two measure no operator.
-        if ["history", "copy"].contains(&benchmark) {
-            package::build_shipped()
-        } else {
-            build_release()
-        }?;
+        ("history" | "copy", false) => package::build_shipped()?,
+        (_, false) => build_release()?,
     }
     let mut program = Command::new(cargo::target().join("debug/pvecm-fleet"));
     if benchmark == "fleet" && std::env::var_os(ASSETS).is_none() {

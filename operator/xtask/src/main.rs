@@ -151,6 +151,13 @@ enum Subject {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
+    /// Measure the idle server and an idle agent, by the number of hosts.
+    #[command(disable_help_flag = true)]
+    Idle {
+        /// The options for the sizes. See `cargo xtask bench idle --help`.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<String>,
+    },
     /// Times an outside copy of many guests, beside `tar`.
     #[command(disable_help_flag = true)]
     Copy {
@@ -194,6 +201,7 @@ fn main() -> Result<ExitCode> {
         Command::Bench { what: Subject::Ui } => bench::ui().map(|()| ExitCode::SUCCESS),
         Command::Bench { what: Subject::Fleet { arguments } } => bench::in_lab("fleet", &arguments),
         Command::Bench { what: Subject::Live { arguments } } => bench::in_lab("live", &arguments),
+        Command::Bench { what: Subject::Idle { arguments } } => bench::in_lab("idle", &arguments),
         Command::Bench { what: Subject::Copy { arguments } } => bench::in_lab("copy", &arguments),
         Command::Bench { what: Subject::History { arguments } } => {
             bench::in_lab("history", &arguments)

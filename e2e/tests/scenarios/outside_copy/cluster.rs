@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use pvecm_e2e::hosts::interfaces;
+use pvecm_e2e::server::allow_login;
 use pvecm_e2e::{Host, Lab, Options, ha, server, wait_until};
 
 use super::{
@@ -12,7 +13,7 @@ use super::{
 };
 use crate::adoption::footprint;
 use crate::recovery::wait_votes;
-use crate::server::on_node::{adopted, allow_login};
+use crate::server::on_node::adopted;
 use crate::server::refuses;
 use crate::ssh::workstation::expect_on;
 use crate::support::{CLUSTER, HOSTS, judge, now_ms, undisturbed, wait_for};

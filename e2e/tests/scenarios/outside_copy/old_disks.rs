@@ -5,10 +5,11 @@ use pvecm_core::health::Code;
 use pvecm_core::reason::Means;
 use pvecm_crds::problem::Problem;
 use pvecm_e2e::hosts::interfaces;
+use pvecm_e2e::server::allow_login;
 use pvecm_e2e::{Host, Lab, Options, server};
 
 use super::{ENABLE, FILES, MOUNT, RESTORE, Saved, furnish, types};
-use crate::server::on_node::{adopted, allow_login};
+use crate::server::on_node::adopted;
 use crate::server::refuses;
 use crate::ssh::workstation::expect_on;
 use crate::support::{HOSTS, judge, wait_for};

@@ -2,10 +2,11 @@
 
 use anyhow::{Result, ensure};
 use pvecm_e2e::hosts::interfaces;
+use pvecm_e2e::server::allow_login;
 use pvecm_e2e::{Host, Lab, Level, Options, agents, binaries, server};
 
 use super::{ENABLE, MOUNT, RELEASE, Saved, furnish, types};
-use crate::server::on_node::{allow_login, install_and_adopt};
+use crate::server::on_node::install_and_adopt;
 use crate::server::refuses;
 use crate::ssh::workstation::expect_on;
 use crate::support::wait_for;

@@ -1,9 +1,8 @@
 //! The server on the node `n1`, with the firewall on. `production::every_command` has its other commands.
 
-use std::time::Duration;
-
 use anyhow::{Result, ensure};
 use pvecm_e2e::hosts::interfaces;
+use pvecm_e2e::server::allow_login;
 use pvecm_e2e::{Host, Lab, Level, Options};
 
 use crate::adoption::{footprint, form, plain};
@@ -13,7 +12,6 @@ use crate::ssh::workstation::{expect_on, repeats_no_line};
 use crate::support::{CLUSTER, HOSTS, judge, now_ms, undisturbed, wait_for};
 
 pub const FOUR: [&str; 4] = ["n1", "n2", "n3", "n4"];
-const IDLE_SECONDS: u64 = 120;
 
 /// Forms a cluster of these nodes as `pvecm` would, and switches its firewall on.
 pub fn formed(options: Options, nodes: &[&str]) -> Result<Lab> {
@@ -59,15 +57,6 @@ pub fn install_and_adopt(node: &Host<'_>) -> Result<String> {
         "the manual has other commands"
     );
     types(node, &lines)
-}
-
-/// A key stands in for root's password on a machine outside the cluster.
-pub fn allow_login(from: &Host<'_>, to: &Host<'_>) -> Result<()> {
-    let key = from.sh("cat .ssh/id_rsa.pub")?;
-    to.sh(&format!("echo '{}' >> .ssh/authorized_keys2", key.trim()))?;
-    let name = to.name();
-    let address = to.address(pvecm_e2e::network::Network::Mgmt);
-    from.sh(&format!("ssh-keyscan {name} {address} >> .ssh/known_hosts")).map(drop)
 }
 
 #[test]
@@ -132,13 +121,11 @@ fn a_witness_without_an_agent_votes_also_after_later_joins() -> Result<()> {
     wait_votes(&lab.host("n4")?, (5, 5))
 }
 
-/// It also prints what the idle server uses, for the manual's figures.
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn restarts_on_loaded_cores_cost_corosync_no_token() -> Result<()> {
     let lab = adopted(Options { hosts: 4, ..Options::scenario("node-load") }, &FOUR)?;
     let n1 = lab.host("n1")?;
-    print_idle_usage(&n1)?;
     let began = now_ms();
     n1.sh("for _ in $(seq $(nproc)); do systemd-run timeout 600 sha256sum /dev/zero; done")?;
     for _ in 0..2 {
@@ -150,25 +137,4 @@ fn restarts_on_loaded_cores_cost_corosync_no_token() -> Result<()> {
         ensure!(!log.contains("TOTEM"), "corosync on {} has complained:\n{log}", host.name());
     }
     undisturbed(&lab, &FOUR, began)
-}
-
-fn print_idle_usage(node: &Host<'_>) -> Result<()> {
-    let units = "systemctl show --value -p MainPID 'pvecm-server-*.service' | grep '^[1-9]'";
-    let pids = node.sh(&format!("{units} | xargs"))?;
-    let ticks = format!(
-        "for pid in {}; do cat /proc/$pid/stat; done | awk '{{ n += $14 + $15 }} END {{ print n }}'",
-        pids.trim()
-    );
-    let ticks_after = |seconds| -> Result<u64> {
-        std::thread::sleep(Duration::from_secs(seconds));
-        Ok(node.sh(&ticks)?.trim().parse()?)
-    };
-    let before = ticks_after(IDLE_SECONDS / 2)?;
-    let per_mille = (ticks_after(IDLE_SECONDS)? - before) * 10 / IDLE_SECONDS;
-    let memory = node.sh(&format!(
-        "ps -o comm,rss -p '{}' | awk '{{ print; n += $2 }} END {{ print n / 1024, \"MiB\" }}'",
-        pids.trim()
-    ))?;
-    println!("the idle server uses {per_mille} thousandths of a core, and this memory:\n{memory}");
-    Ok(())
 }

@@ -1,9 +1,10 @@
 //! The server's node fails, and another node takes over.
 
 use anyhow::{Result, ensure};
+use pvecm_e2e::server::allow_login;
 use pvecm_e2e::{Host, Lab, Options};
 
-use super::on_node::{FOUR, adopted, allow_login, install_and_adopt};
+use super::on_node::{FOUR, adopted, install_and_adopt};
 use super::{documented, refuses};
 use crate::ssh::workstation::expect_on;
 use crate::support::{CLUSTER, HOSTS, judge, wait_for};
