@@ -104,6 +104,28 @@ fn a_leaving_crm_master_hands_over_and_its_status_stays_until_the_crm_forgets_it
     is_armed_and_fenced_no_host(&lab)
 }
 
+/// Without resources, no other CRM takes over, so nothing reads `arm-ha` until a resource is added.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_crm_master_leaves_a_cluster_whose_last_ha_resource_was_removed() -> Result<()> {
+    let lab = formed("ha-dormant")?;
+    ha::install(&lab)?;
+    let n1 = lab.host("n1")?;
+    ha::add_guest(&n1, 100)?;
+    ha::make_master(&lab, "n3")?;
+    wait_ha(&lab, "n3", "Active")?;
+    n1.sh("ha-manager remove vm:100")?;
+
+    apply(&lab, &spec(&["n1", "n2"], "Automatic"))?;
+    wait_ready(&lab, LONG)?;
+    let manager = ha::manager_status(&n1)?;
+    ensure!(manager["master_node"] == "n3" && manager["disarm"].is_object(), "{manager}");
+
+    n1.sh("ha-manager add vm:100")?;
+    wait_ha(&lab, "n1", "Active")?;
+    is_armed_and_fenced_no_host(&lab)
+}
+
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_removal_that_is_interrupted_after_each_of_its_stages_resumes() -> Result<()> {

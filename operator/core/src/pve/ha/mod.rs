@@ -88,7 +88,9 @@ impl Ha {
     pub fn read(files: &HaFiles) -> Self {
         let asked = files.crm_commands.as_deref().and_then(last_asked);
         let read = Status::parse(files).and_then(|status| {
-            let arming = status.arming()?;
+            // The CRM that the next HA resource wakes up reads the queued command first.
+            let arms_on_waking = asked == Some(Asked::Arm) && status.is_dormant();
+            let arming = if arms_on_waking { Arming::Armed } else { status.arming()? };
             let state = status.state(arming)?;
             let obstacle = status.obstacle(arming);
             Some(Self { state, arming, asked, obstacle })
@@ -208,6 +210,24 @@ mod tests {
             (HaState::Disarmed, Arming::Disarmed)
         );
         assert!(!read("disarmed").is_armed() && read("").is_armed());
+    }
+
+    /// That happens when the last master has left a cluster that has no HA resources.
+    #[test]
+    fn a_queued_arm_counts_if_there_is_neither_a_master_nor_a_resource() {
+        let crm_commands = Some("arm-ha\n".to_owned());
+        let dormant = HaFiles { crm_commands, ..files(&manager("disarmed"), RELEASED) };
+        assert!(Ha::read(&dormant).is_armed());
+        assert_eq!(Ha::read(&dormant).state, HaState::Idle);
+
+        let with_master = HaFiles { manager_lock: true, ..dormant.clone() };
+        let frozen = r#""service_status":{"vm:100":{"node":"n2","state":"freeze"}}"#;
+        let manager_status = Some(manager("disarmed").replace(r#""service_status":{}"#, frozen));
+        let with_resource = HaFiles { manager_status, ..dormant.clone() };
+        let not_asked = HaFiles { crm_commands: None, ..dormant };
+        for files in [with_master, with_resource, not_asked] {
+            assert_eq!(Ha::read(&files).arming, Arming::Disarmed, "{files:?}");
+        }
     }
 
     #[test]

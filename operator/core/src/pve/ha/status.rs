@@ -109,6 +109,13 @@ impl<'a> Status<'a> {
         })
     }
 
+    /// Whether there is neither a CRM master nor a resource. Only the last master then reads
+    /// commands. If that node has left the cluster, they stay queued until a resource is added.
+    pub fn is_dormant(&self) -> bool {
+        let has_master = self.files.manager_lock && !self.is_outdated(self.manager.timestamp);
+        !has_master && self.manager.service_status.is_empty()
+    }
+
     /// Why `disarm-ha` would freeze all guests and then not finish.
     pub fn obstacle(&self, arming: Arming) -> Option<DisarmObstacle> {
         let has_resources = !self.manager.service_status.is_empty();
