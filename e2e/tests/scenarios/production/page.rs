@@ -34,7 +34,7 @@ pub struct Press {
     /// The names and values of the form's fields.
     #[serde(default)]
     fill: BTreeMap<String, String>,
-    /// The phrases of the last page.
+    /// The phrases of the last page. After `Approve`, those of the change's state.
     says: Vec<String>,
 }
 
@@ -55,15 +55,18 @@ impl Press {
         if let Some(tab) = &self.tab {
             reader.click(&format!(".tabs [href^={tab}]"))?;
         }
-        if self.button == "Approve" {
+        let result = if self.button == "Approve" {
             reader.click("#waiting a")?;
             reader.click("#approve button")?;
+            // The rest of this page says "Rolled back unless" even before the approval.
+            "#state"
         } else {
             self.start(&mut reader)?;
             reader.agree()?;
-        }
+            "main"
+        };
         for phrase in &self.says {
-            reader.browser.sees("main", phrase, DEADLINE)?;
+            reader.browser.sees(result, phrase, DEADLINE)?;
         }
         reader.read()?;
         reader.browser.assert_no_errors()
