@@ -206,6 +206,14 @@ pub struct Absence {
     pub until: Option<Time>,
 }
 
+impl Absence {
+    /// Whether the declaration has not expired at this time.
+    #[must_use]
+    pub fn is_valid_at(&self, now: jiff::Timestamp) -> bool {
+        self.until.as_ref().is_none_or(|end| now < end.0)
+    }
+}
+
 /// Whether an absent machine comes back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum AbsenceKind {

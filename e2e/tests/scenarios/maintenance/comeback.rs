@@ -144,8 +144,11 @@ fn four_of_five_nodes_are_rebooted_while_one_is_away() -> Result<()> {
     })?;
     ensure!(rebooted == ["n1", "n2", "n3", "n4"], "{rebooted:?}");
     crash(&lab, "n4")?;
+    // Until corosync misses n4, its vote counts.
+    wait_for(&lab, "w1", "kubectl-pvecm status | grep 'n4 is offline'")?;
     wait_for(&lab, "w1", "kubectl-pvecm host away n4 --because 'new board'")?;
-    wait_for(&lab, "w1", "kubectl-pvecm maintenance begin n1 2>&1 | grep 'would lose quorum'")
+    let refusal = "kubectl-pvecm maintenance begin n1 2>&1 | tee /dev/stderr";
+    wait_for(&lab, "w1", &format!("{refusal} | grep 'would lose quorum'"))
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::io::{IsTerminal as _, stdin, stdout};
 
 use anyhow::Context as _;
+use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::MaintenanceState;
@@ -93,7 +94,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<()> {
     let mut gate = Gate::open(connection, &args.flags).await?;
     gate.ignores_ceph = args.ignore_ceph;
     let snapshot = gate.snapshot().await?;
-    let mut nodes = nodes_in_order(args, &snapshot.cluster)?;
+    let mut nodes = nodes_in_order(args, &snapshot)?;
     require_no_other_run(args, &snapshot.cluster)?;
     let is_server_here = node_server::local_port(&connection.config()?).is_some();
     let own = own_node::name(&snapshot).filter(|_| is_server_here);
@@ -250,7 +251,8 @@ async fn take_turns(args: &Args, gate: &Gate, turns: &[Turn<'_>]) -> anyhow::Res
 }
 
 /// A node that is declared away or dead has no turn, unless `--nodes` names it.
-fn nodes_in_order(args: &Args, cluster: &PveCluster) -> anyhow::Result<Vec<String>> {
+fn nodes_in_order(args: &Args, snapshot: &ClusterSnapshot) -> anyhow::Result<Vec<String>> {
+    let cluster = &snapshot.cluster;
     let mut nodes: Vec<String> = match cluster.annotations().get(REMAINING) {
         Some(left) if args.resume => left.split_terminator(',').map(str::to_owned).collect(),
         None if args.resume => refuse!("no run was interrupted; leave out --resume"),
@@ -260,18 +262,51 @@ fn nodes_in_order(args: &Args, cluster: &PveCluster) -> anyhow::Result<Vec<Strin
     if !args.nodes.is_empty() {
         nodes.retain(|node| args.nodes.contains(node));
     }
-    let members = cluster.status.iter().flat_map(|status| &status.nodes);
-    for absent in members.filter(|node| node.absence.is_some() && !node.online) {
-        if let Some(at) = nodes.iter().position(|node| *node == absent.name) {
+    for absent in absent_nodes(snapshot, Timestamp::now()) {
+        if let Some(at) = nodes.iter().position(|node| node == absent) {
             output::note(format!("{} is declared away or dead, and is left out", nodes.remove(at)));
         }
     }
     Ok(nodes)
 }
 
+/// The offline nodes that are declared away or dead. The declaration is read from the host, because
+/// the cluster's status shows it only some moments after `host away`.
+fn absent_nodes(snapshot: &ClusterSnapshot, now: Timestamp) -> Vec<&str> {
+    let is_declared = |node: &&str| {
+        let mut hosts = snapshot.hosts.values();
+        let host = hosts.find(|host| live::node_name(host) == *node);
+        let absence = host.and_then(|host| host.spec.absence.as_ref());
+        absence.is_some_and(|absence| absence.is_valid_at(now))
+    };
+    let nodes = snapshot.cluster.status.iter().flat_map(|status| &status.nodes);
+    nodes.filter(|node| !node.online).map(|node| node.name.as_str()).filter(is_declared).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fake;
+
+    #[test]
+    fn a_declared_absence_counts_before_the_status_shows_it() {
+        let mut cluster = fake::reported("AsWanted", "Quorate");
+        cluster["status"]["nodes"] = json!([
+            {"name": "n1", "online": true},
+            {"name": "n2", "online": false},
+            {"name": "n3", "online": false},
+        ]);
+        let declared = |name: &str, until: Option<&str>| {
+            let absence = json!({"kind": "Away", "because": "new board", "until": until});
+            let host = json!({"metadata": {"name": name}, "spec": {"absence": absence}});
+            (name.parse().unwrap(), serde_json::from_value(host).unwrap())
+        };
+        let expired = Some("2020-01-01T00:00:00Z");
+        let hosts = [declared("n1", None), declared("n2", None), declared("n3", expired)].into();
+        let cluster = serde_json::from_value(cluster).unwrap();
+        let snapshot = ClusterSnapshot { cluster, hosts, witness: None, changes: vec![] };
+        assert_eq!(absent_nodes(&snapshot, Timestamp::now()), ["n2"]);
+    }
 
     #[test]
     fn guests_go_to_the_node_that_was_maintained_last() {
