@@ -110,7 +110,11 @@ impl<'a> Target<'a> {
     async fn plan(&self, assumed: Option<&HostFields>) -> anyhow::Result<Preview> {
         let live = self.live().await?;
         if live.as_ref().is_some_and(|live| live.meta().deletion_timestamp.is_some()) {
-            bail!("the PveCluster {} is being deleted; wait until it is gone", self.name());
+            let name = self.name();
+            bail!(
+                "the PveCluster {name} is being deleted; see what that waits for with `kubectl pvecm \
+                 status {name}`"
+            );
         }
         let edited = self.edited(live.as_ref());
         let unchecked = self.dry_run(&edited, live.is_some()).await?;

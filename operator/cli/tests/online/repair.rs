@@ -176,6 +176,15 @@ fn a_node_becomes_standalone_only_if_it_is_named() {
 }
 
 #[test]
+fn a_repeated_command_continues_a_dissolution() {
+    let mut case = Case::with_action(&json!({"repair": {"detach": {"withAll": true}}}));
+    case.cluster["spec"]["deletionPolicy"] = json!("Dissolve");
+    case.cluster["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
+    let (output, specs) = case.repair("--standalone n1,n2,n3");
+    assert!(specs.contains(&json!({"approved": true})), "{}", output.stderr);
+}
+
+#[test]
 fn the_move_of_a_link_is_approved_only_if_a_listed_address_is_gone() {
     let mut case = Case::with_files(str::to_owned, |text| text.replace("10.0.0.3", "10.0.0.33"));
     assert!(!case.is_approved());

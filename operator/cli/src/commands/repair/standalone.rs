@@ -42,6 +42,11 @@ pub async fn request(
     for host in &hosts {
         keep_guests(editor, host, storages).await?;
     }
+    // A second run finds the dissolution requested, and a PveCluster that is being deleted takes no edit.
+    let is_deleted = snapshot.cluster.metadata.deletion_timestamp.is_some();
+    if are_all && is_deleted && spec.deletion_policy == DeletionPolicy::Dissolve {
+        return Ok(());
+    }
     let stored = editor.store(snapshot, |spec| {
         spec.enable_repairs();
         if are_all {
