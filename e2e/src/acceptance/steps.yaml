@@ -167,11 +167,15 @@
   - {on: [n2], until: "corosync-quorumtool -s | grep 'Total votes: *3'"}
   - run: qdevice remove --yes
 
+# The CRM master keeps its watchdog open for 15 minutes after its last resource, so HA is stopped by hand.
 - name: dissolve
   members: []
   standalone: [n1, n2, n3, n4]
   do:
+  - {on: [n1, n2], sh: systemctl stop pve-ha-lrm}
+  - {on: [n1, n2], sh: systemctl stop pve-ha-crm}
   - run: repair --standalone n1,n2 --yes
+  - {on: [n1, n2], sh: systemctl start pve-ha-crm pve-ha-lrm}
 
 # The survey has found no guest, and these IDs are the run's own.
 - name: destroy-guests
