@@ -213,7 +213,7 @@ impl Interruption {
         match self.risk {
             Risk::Live => f.write_str("no interruption"),
             Risk::NodeRestart if self.removes => {
-                f.write_str("the leaving member stops permanently; the others keep quorum")
+                f.write_str("corosync stops on the leaving member; the others keep quorum")
             }
             Risk::NodeRestart if self.rescues => write!(
                 f,
@@ -423,7 +423,7 @@ mod tests {
             actions: [(host(3), vec![Action::StopCorosync {}])].into(),
             ..stage(Risk::NodeRestart, &[])
         };
-        let expected = "the leaving member stops permanently; the others keep quorum";
+        let expected = "corosync stops on the leaving member; the others keep quorum";
         assert_eq!(Interruption::of(&[stop]).to_string(), expected);
     }
 
