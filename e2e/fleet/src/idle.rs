@@ -3,7 +3,7 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 use pvecm_e2e::hosts::interfaces;
 use pvecm_e2e::{Host, Lab, Level, Options, server};
 
@@ -16,12 +16,10 @@ const PERIOD: Duration = Duration::from_mins(3);
 const SETTLING: Duration = Duration::from_mins(1);
 /// An agent tries one login in this time.
 const LOGIN_PERIOD: Duration = Duration::from_hours(1);
-const SERVER: &str = "system-pvecm.slice";
+const SERVER: &str = "pvecm-server-*.service";
 const AGENT: &str = "pvecm-agent.service";
-/// The two ends of a login run in these units.
-const LOGIN: [&str; 3] = [AGENT, "ssh.service", "user.slice"];
-const SERVER_MEMORY: &str = "systemctl show --value --property=MainPID 'pvecm-server-*.service' |
-    grep '^[1-9]' | xargs ps -o rss= -p | awk '{ kib += $1 } END { print kib / 1024 }'";
+/// The two ends of a login are children of these units.
+const LOGIN: [&str; 2] = [AGENT, "ssh.service"];
 
 /// The options of `idle`.
 #[derive(Debug, Clone, clap::Args)]
@@ -80,7 +78,10 @@ fn measure_rest(lab: &Lab) -> Result<()> {
     let agent_used = cpu_time(&second, AGENT)?.saturating_sub(agent_before);
     let elapsed = began.elapsed();
 
-    let server_memory: f64 = first.sh(SERVER_MEMORY)?.trim().parse()?;
+    let mut server_memory = 0.0;
+    for process in Process::of_units(&first, SERVER)? {
+        server_memory += process.memory()?.0;
+    }
     let (agent_memory, _) = Process::agent(second)?.memory()?;
     row("server: resident memory", "350 MiB", &format!("{server_memory:.0} MiB"));
     row("server: CPU", "3 %", &format!("{:.2} %", percent(server_used, elapsed)));
@@ -105,14 +106,11 @@ fn measure_login(lab: &Lab, size: u8) -> Result<()> {
     Ok(())
 }
 
-/// The CPU time of all processes that have run in a unit. Without logind, `user.slice` has none.
-fn cpu_time(host: &Host<'_>, unit: &str) -> Result<Duration> {
-    let text = host.run(&["systemctl", "show", "--value", "--property=CPUUsageNSec", unit])?;
-    if unit == "user.slice" && text.trim() == "[not set]" {
-        return Ok(Duration::ZERO);
-    }
-    let nanoseconds = text.trim().parse().with_context(|| format!("{unit} has used {text}"))?;
-    Ok(Duration::from_nanos(nanoseconds))
+/// The CPU time of the units' main processes, and of their children that have ended.
+fn cpu_time(host: &Host<'_>, units: &str) -> Result<Duration> {
+    let processes = Process::of_units(host, units)?;
+    let seconds = |process: &Process| process.work().map(|it| it.cpu_secs + it.child_cpu_secs);
+    processes.iter().map(seconds).sum::<Result<f64>>().map(Duration::from_secs_f64)
 }
 
 fn percent(used: Duration, elapsed: Duration) -> f64 {

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use nix::unistd::{SysconfVar, sysconf};
 use pvecm_e2e::Host;
 
@@ -16,6 +16,8 @@ pub struct Process(PathBuf);
 pub struct Work {
     /// CPU time, in seconds.
     pub cpu_secs: f64,
+    /// CPU time of the children that it has waited for, in seconds.
+    pub child_cpu_secs: f64,
     /// Page faults of the children that it has waited for. Zero means that it has run no child.
     pub child_faults: u64,
     /// Bytes written to disk.
@@ -31,10 +33,16 @@ impl Process {
 
     /// Finds a host's agent through that host's /proc.
     pub fn agent(host: Host<'_>) -> Result<Self> {
-        let pid =
-            host.run(&["systemctl", "show", "--property=MainPID", "--value", "pvecm-agent"])?;
-        let pid: u32 = pid.trim().parse().context("systemctl returned no PID for the agent")?;
-        Ok(Self(PathBuf::from(format!("/proc/{}/root/proc/{pid}", host.leader()?))))
+        Ok(Self::of_units(&host, "pvecm-agent.service")?.remove(0))
+    }
+
+    /// Finds the main processes of the units that match a pattern. Fails if none runs.
+    pub fn of_units(host: &Host<'_>, pattern: &str) -> Result<Vec<Self>> {
+        let shown = host.run(&["systemctl", "show", "--property=MainPID", "--value", pattern])?;
+        let pids: Vec<&str> = shown.split_whitespace().filter(|pid| *pid != "0").collect();
+        ensure!(!pids.is_empty(), "{pattern} does not run on {}", host.name());
+        let directory = PathBuf::from(format!("/proc/{}/root/proc", host.leader()?));
+        Ok(pids.into_iter().map(|pid| Self(directory.join(pid))).collect())
     }
 
     fn read(&self, file: &str) -> Result<String> {
@@ -67,11 +75,14 @@ impl Process {
         };
         let ticks = sysconf(SysconfVar::CLK_TCK)?.context("CLK_TCK is not available")?;
         #[expect(clippy::cast_precision_loss, reason = "the value is 100")]
-        let cpu_secs = (field(14)? + field(15)?) / ticks as f64;
+        let ticks = ticks as f64;
+        let cpu_secs = (field(14)? + field(15)?) / ticks;
+        let child_cpu_secs = (field(16)? + field(17)?) / ticks;
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a counter")]
         let whole = |count: f64| count as u64;
         let child_faults = whole(field(11)?);
-        Ok(Work { cpu_secs, child_faults, written: whole(number_after(&io, "write_bytes:")?) })
+        let written = whole(number_after(&io, "write_bytes:")?);
+        Ok(Work { cpu_secs, child_cpu_secs, child_faults, written })
     }
 }
 
