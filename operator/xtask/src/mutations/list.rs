@@ -432,7 +432,7 @@ pub const BUGS: &[Bug] = &[
     Bug {
         name: "an absence declaration never expires",
         finder: Sim("--features none --hosts 4 --tale dead"),
-        edits: &[(CRDS_ABSENCE, "until.as_ref().is_none_or(|end| now < end.0)", "true")],
+        edits: &[(CRDS_ABSENCE, "stated.is_valid_at(now)", "true")],
     },
     Bug {
         name: "the authkey is not rotated after a dead node is removed",

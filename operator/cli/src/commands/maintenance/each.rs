@@ -274,8 +274,8 @@ fn nodes_in_order(args: &Args, snapshot: &ClusterSnapshot) -> anyhow::Result<Vec
 /// the cluster's status shows it only some moments after `host away`.
 fn absent_nodes(snapshot: &ClusterSnapshot, now: Timestamp) -> Vec<&str> {
     let is_declared = |node: &&str| {
-        let mut hosts = snapshot.hosts.values();
-        let host = hosts.find(|host| live::node_name(host) == *node);
+        let name = host_of(&snapshot.cluster.spec, node).ok();
+        let host = snapshot.hosts.values().find(|host| Some(host.name_any()) == name);
         let absence = host.and_then(|host| host.spec.absence.as_ref());
         absence.is_some_and(|absence| absence.is_valid_at(now))
     };
@@ -291,6 +291,7 @@ mod tests {
     #[test]
     fn a_declared_absence_counts_before_the_status_shows_it() {
         let mut cluster = fake::reported("AsWanted", "Quorate");
+        cluster["spec"]["nodes"] = json!([{"name": "n1"}, {"name": "n2"}, {"name": "n3"}]);
         cluster["status"]["nodes"] = json!([
             {"name": "n1", "online": true},
             {"name": "n2", "online": false},

@@ -224,8 +224,9 @@ mod tests {
         let frozen = r#""service_status":{"vm:100":{"node":"n2","state":"freeze"}}"#;
         let manager_status = Some(manager("disarmed").replace(r#""service_status":{}"#, frozen));
         let with_resource = HaFiles { manager_status, ..dormant.clone() };
+        let last_master = HaFiles { node: "n1".to_owned(), ..dormant.clone() };
         let not_asked = HaFiles { crm_commands: None, ..dormant };
-        for files in [with_master, with_resource, not_asked] {
+        for files in [with_master, with_resource, last_master, not_asked] {
             assert_eq!(Ha::read(&files).arming, Arming::Disarmed, "{files:?}");
         }
     }

@@ -109,11 +109,14 @@ impl<'a> Status<'a> {
         })
     }
 
-    /// Whether there is neither a CRM master nor a resource. Only the last master then reads
-    /// commands. If that node has left the cluster, they stay queued until a resource is added.
+    /// Whether commands stay queued until a resource is added. Without resources, the other CRMs leave
+    /// them to the last master while the file lists it as online, even if it has left the cluster.
     pub fn is_dormant(&self) -> bool {
-        let has_master = self.files.manager_lock && !self.is_outdated(self.manager.timestamp);
-        !has_master && self.manager.service_status.is_empty()
+        let ManagerStatus { master_node, timestamp, service_status, .. } = &self.manager;
+        let is_awaited =
+            |master: &str| master != self.files.node && self.node_state(master) == Some("online");
+        let has_master = self.files.manager_lock && !self.is_outdated(*timestamp);
+        service_status.is_empty() && !has_master && master_node.as_deref().is_some_and(is_awaited)
     }
 
     /// Why `disarm-ha` would freeze all guests and then not finish.
