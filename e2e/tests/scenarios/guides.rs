@@ -63,6 +63,11 @@ fn installs(reader: &mut Reader<'_>) -> Result<()> {
     lab.operator()?.start_installed()?;
     reader.types("create namespace")?;
     reader.types("config set-context")?;
+    reader.types("create rolebinding enrollers")?;
+    wait_until(LONG, "USER to be allowed to enrol hosts", || {
+        let question = ["auth", "can-i", "create", "pvehosts", "--as=USER"];
+        kubectl(lab, &question).map(drop).map_err(|error| format!("{error:#}"))
+    })?;
     let package = binaries::package()?;
     let there = format!("/root/{}", package.file_name().context("no package")?.display());
     for host in ["n1", "w1"] {
@@ -296,7 +301,7 @@ fn creates_a_certificate_secret(reader: &mut Reader<'_>) -> Result<()> {
         let coded = host.run(&["base64", "--wrap=0", &format!("{dir}/{file}")])?;
         fs::write(reader.desk().join(file), BASE64_STANDARD.decode(coded)?)?;
     }
-    for words in ["create secret", "create role ", "create rolebinding"] {
+    for words in ["create secret", "create role ", "create rolebinding pvecm-operator-qnetd"] {
         reader.types(words)?;
     }
     let operator = "--as=system:serviceaccount:pvecm-system:pvecm-operator";
