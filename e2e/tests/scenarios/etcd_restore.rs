@@ -55,7 +55,7 @@ fn an_etcd_restore_does_not_revert_the_hosts() -> Result<()> {
     agents_refuse_old_change(&lab, &old)?;
     println!("refused {:.1} s after the restore", restored.elapsed().as_secs_f64());
     lab.operator()?.hold(false)?;
-    let waiting = waits(&lab, "the API server was restored from a backup")?;
+    let waiting = waits(&lab, "the spec was restored from a backup")?;
     println!("{:.1} s after it: {}", restored.elapsed().as_secs_f64(), condition(&lab, "Ready")?.2);
     let next = number(changes(&lab)?.iter().find(|change| change["metadata"]["name"] == waiting))?;
     ensure!(
