@@ -5,7 +5,7 @@ use std::process::Stdio;
 use anyhow::{Context, Result, ensure};
 use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{
     DEFAULTS, FILES, LONG, STAGED, assert_imported, assert_not_joined, equip, pair_and_joiner,
@@ -14,7 +14,7 @@ use super::{
 use crate::bad_edits::restart_each;
 use crate::full_restart::ask;
 use crate::removal::of;
-use crate::support::{HOSTS, apply, now_ms, record, wait_ready, wait_stalled};
+use crate::support::{HOSTS, apply, changes, now_ms, record, wait_ready, wait_stalled};
 
 const DATABASE: &str = "test -e /var/lib/pve-cluster/config.db";
 const NO_DATABASE: &str = "! test -e /var/lib/pve-cluster/config.db";
@@ -104,8 +104,22 @@ fn join_until(lab: &Lab, conditions: &[&str]) -> Result<String> {
     let mut watcher = shell.stdin(Stdio::null()).spawn().context("cannot watch for the step")?;
     ask(lab, &["approve", &change])?;
     let status = watcher.wait()?;
-    ensure!(status.success(), "n3 did not reach the step: {}", wait_ended(lab, &change)?);
+    ensure!(
+        status.success(),
+        "n3 did not reach the step: {}\nThe last plans were: {:#?}",
+        wait_ended(lab, &change)?,
+        last_plans(lab)?
+    );
     Ok(change)
+}
+
+/// The stages' summaries of the two newest changes. They show why a join was planned again.
+fn last_plans(lab: &Lab) -> Result<Vec<String>> {
+    let summaries = |change: &Value| {
+        let stages = change["spec"]["plan"]["stages"].as_array().into_iter().flatten();
+        stages.map(|stage| stage["summary"].to_string()).collect()
+    };
+    Ok(changes(lab)?.iter().rev().take(2).map(summaries).collect())
 }
 
 fn remove_again(lab: &Lab) -> Result<()> {
