@@ -145,6 +145,9 @@ pub struct Lineage {
     grew_ms: u64,
     #[serde(skip)]
     seen_ms: Option<u64>,
+    /// The last write before the group last grew, if /etc/pve was read-only then.
+    #[serde(skip)]
+    read_only_tip: Option<Stamp>,
 }
 
 impl Lineage {
@@ -160,6 +163,9 @@ impl Lineage {
         let is_gap = self.is_gap(now_ms);
         self.began.get_or_insert(old.tip.version);
         let has_grown = !group.peers.is_subset(&self.group.peers);
+        if is_gap || has_grown {
+            self.read_only_tip = (!is_gap && !self.group.is_writable).then_some(old.tip);
+        }
         let may_have_merged = is_gap || has_grown || self.is_synchronising || old.file != new.file;
         let merge = (may_have_merged && old.tip != new.tip).then(|| self.merge(old, new, &group));
         // A host that could write and is now alone has no copy left to wait for. Its first writes
@@ -184,7 +190,14 @@ impl Lineage {
             self.shared.extend(group.peers.iter().map(|peer| (*peer, new.tip.version)));
         }
         (self.group, self.seen_ms) = (group, Some(now_ms));
-        merge.filter(|merge| !merge.dropped.is_empty())
+        merge.filter(|merge| !merge.dropped.is_empty() && self.is_credible(merge, old))
+    }
+
+    /// A read-only database changes only after the exchange with the new members, so its later writes
+    /// are shared. A peer's span cannot prove their loss: it may reach one poll beyond that exchange.
+    fn is_credible(&self, merge: &Merge, old: &Listing) -> bool {
+        let was_exchanged = self.read_only_tip.is_some_and(|tip| tip != old.tip);
+        !was_exchanged || merge.is_proven || merge.is_replaced
     }
 
     /// Takes an observation of the members alone. Returns whether they are settled and the same as

@@ -201,6 +201,36 @@ fn the_winner_may_delete_its_guest_right_after_the_merge() {
 }
 
 #[test]
+fn a_file_that_a_returning_host_writes_and_deletes_between_a_peers_polls_is_not_lost() {
+    for polls_before_its_write in 0..=1 {
+        let [mut n1, _, mut n3] = cluster();
+        n1.stay(&[2]);
+        n3.poll(&[], false);
+        (0..polls_before_its_write).for_each(|_| n3.poll(&[1, 2], false));
+        n3.write(GUEST);
+        n3.poll(&[1, 2], true);
+        n3.delete(GUEST);
+        n1.database = n3.database.clone();
+        n1.write_status(1);
+        meet(&mut n1, &mut n3);
+        assert_eq!(n3.fork(&[&n1]), None);
+    }
+}
+
+#[test]
+fn a_host_without_quorum_finds_its_loss_although_the_copy_comes_a_poll_later() {
+    let [mut n1, _, mut n3] = cluster();
+    n3.write(GUEST);
+    n3.stay(&[]);
+    n3.poll(&[], false);
+    n1.write_status(20);
+    n1.stay(&[2]);
+    n3.poll(&[1, 2], false);
+    meet(&mut n1, &mut n3);
+    assert_eq!(n3.fork(&[&n1]), Some(10));
+}
+
+#[test]
 fn a_write_right_after_a_merge_with_a_local_pmxcfs_is_no_second_merge() {
     let [mut n1, _, mut n3] = cluster();
     n3.node = LOCAL_MODE;
