@@ -23,9 +23,10 @@ master_node='' disarm_mode='' disarm_state=''
 # The time at which this process last took or renewed each lock.
 declare -A renewed=()
 
-# Replaces file $1 by text $2 in one step.
+# Replaces file $1 by text $2 in one step. Proxmox VE's temporary name ends with the process ID,
+# which is too often the same on two hosts of a lab.
 replace() {
-    local temporary=$1.tmp.$HOST.$$
+    local temporary=$1.tmp.$SRANDOM
     printf '%s' "$2" >"$temporary" && mv "$temporary" "$1"
 }
 

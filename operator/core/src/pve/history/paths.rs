@@ -99,12 +99,19 @@ pub fn is_recorded(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     let is_status =
         name == "lrm_status" || ["ha/manager_status", "ha/crm_commands"].contains(&path);
-    let is_temporary = name.contains(".tmp.")
+    let looks_temporary = is_temporary(path) || name.contains(".tmp.");
+    !is_status && !looks_temporary && !path.starts_with("priv/lock/")
+}
+
+/// Whether Proxmox VE, FUSE or the agent has made a path for the duration of a write. Proxmox VE writes
+/// a file as `NAME.tmp.PID`, and then renames it.
+pub(crate) fn is_temporary(path: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    name.rsplit_once(".tmp.").is_some_and(|(_, pid)| pid.parse::<u32>().is_ok())
         || name.contains(".pvecm-")
         || name.starts_with(".fuse_hidden")
         || name.starts_with("corosync.conf.new")
-        || name == "pvecm-flush";
-    !is_status && !is_temporary && !path.starts_with("priv/lock/")
+        || name == "pvecm-flush"
 }
 
 /// Whether it is a problem if a merge undoes a write to this file. The operator keeps corosync.conf

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::definitions::{CPU_MODELS, SDN};
 use super::losses::OTHER_SECTION_FILES;
 use super::model::Files;
-use crate::pve::history::paths::USED_GUEST_IDS;
+use crate::pve::history::paths::{USED_GUEST_IDS, is_temporary};
 
 /// What pmxcfs and Proxmox VE create on every host. The cluster has its own.
 const GENERATED: [&str; 36] = [
@@ -114,9 +114,4 @@ pub(super) fn other_files<'a>(
     };
     let paths = files.keys().map(String::as_str);
     paths.filter(|path| !is_temporary(path) && !is_kept(path) && !is_accounted_for(path)).collect()
-}
-
-/// Proxmox VE writes a file as `NAME.tmp.PID`, and then renames it.
-fn is_temporary(path: &str) -> bool {
-    path.rsplit_once(".tmp.").is_some_and(|(_, pid)| pid.parse::<u32>().is_ok())
 }

@@ -217,6 +217,14 @@ fn the_files_of_every_installation_are_no_loss() {
 }
 
 #[test]
+fn a_file_that_is_being_replaced_is_no_loss() {
+    let paths = "nodes/n3/.fuse_hidden0000000200000001 nodes/n3/pvecm-flush corosync.conf.new \
+        storage.cfg.pvecm-n3 storage.cfg.tmp.7";
+    assert_eq!(unimported(paths.split(' ')), [""; 0]);
+    assert_eq!(unimported(["notes.tmp.txt"]), ["other files (notes.tmp.txt)"]);
+}
+
+#[test]
 fn an_older_agent_never_loses_nothing() {
     let mut join = Join::of(&[], &[]);
     assert!(!join.summaries().contains("loses"));
