@@ -85,10 +85,9 @@ fn a_restore_takes_back_settings_and_leaves_the_volumes() -> Result<()> {
     let file = "/etc/pve/local/qemu-server/101.conf";
     n2.sh("qm create 101 --memory 512 --scsi1 local:1; qm start 101")?;
     let at_first = recorded_moment(&lab, "101")?;
-    let change = |command: &str| {
-        n2.sh(command)?;
-        lab.on_every_host(|host| host.sh("pvecm-agent files log 101").map(drop))
-    };
+    // A history that only polls can miss a version that lasts less than two seconds.
+    let record = || lab.on_every_host(|host| host.sh("pvecm-agent files log 101").map(drop));
+    let change = |command: &str| n2.sh(command).and_then(|_| record());
     change("qm set 101 --memory 64 --delete scsi1")?;
     change("qm disk move 101 scsi0 nas")?;
 
@@ -98,6 +97,7 @@ fn a_restore_takes_back_settings_and_leaves_the_volumes() -> Result<()> {
         ensure!(printed.contains(part), "{printed}");
     }
     n2.sh(&format!("grep scsi1 /run/pve-standin/101.hardware; ! grep PENDING {file}"))?;
+    record()?;
 
     change("qm set 101 --memory 64; qm stop 101; qm start 101")?;
     let printed = try_restore(&n1, "101")?;
