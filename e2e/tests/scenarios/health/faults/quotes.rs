@@ -151,11 +151,13 @@ pub const OF_THE_QDEVICE: &[Fault] = &[
     },
 ];
 
-/// Keeps corosync on n2 from running for 8 s at a time, until both links count as flapping. Not every
-/// stall takes both down.
+/// Keeps corosync on n2 from running for 8 s at a time, until both links of n2 count as flapping. Not
+/// every stall takes both down, or is seen by both peers.
 fn stall_corosync(lab: &Lab) -> Result<()> {
     for _ in 0..12 {
-        if problems(lab)?.iter().filter(|problem| problem.code == "LinkFlaps").count() == 2 {
+        let mut flaps = problems(lab)?;
+        flaps.retain(|problem| problem.code == "LinkFlaps" && problem.peer.is_none());
+        if flaps.len() == 2 {
             break;
         }
         lab.host("n2")?.sh(
