@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use pvecm_compat::{PREVIOUS, RELEASES, VERSIONS, stored};
+use pvecm_compat::{RELEASES, VERSIONS, stored};
 use pvecm_crds::cases;
 use pvecm_e2e::chart;
 use pvecm_e2e::command;
@@ -40,13 +40,15 @@ fn objects_of_earlier_releases_survive_a_crd_upgrade() -> Result<()> {
     Ok(())
 }
 
-/// The rule against overlapping networks is newer than the releases, which stored such a spec.
+/// The last release whose CRDs accept two links in one network.
+const ACCEPTS_OVERLAP: &str = "071cf263";
+
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stored_cluster_with_overlapping_links_can_be_updated() -> Result<()> {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("overlap") };
     let lab = Lab::up(options, &mut |_| ())?;
-    install_crds(&lab, &chart::objects_of(&released_chart(PREVIOUS), &[])?)?;
+    install_crds(&lab, &chart::objects_of(&released_chart(ACCEPTS_OVERLAP), &[])?)?;
     let link = |number: u8| json!({"number": number, "network": "10.0.0.0/24"});
     let cluster = |name: &str| {
         json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
