@@ -371,7 +371,9 @@ async fn check_steady_state(shared: &Shared) {
         None if world.features.has(Feature::Ha) => 30_000,
         // The end of a problem is announced after 15 s.
         None if world.checks.health.notified > 0 => 20_000,
-        None => 10_000,
+        // A guest that starts at the end of a change is reported by the next inspection, which is
+        // due after 10 s and waits for the agent's next round.
+        None => 15_000,
     });
     pause(shared, wait).await;
     let before = shared.with(|world| {
