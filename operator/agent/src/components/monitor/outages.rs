@@ -7,6 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::health::Outages;
 use pvecm_core::ids::NodeId;
+use pvecm_core::node::state::CorosyncView;
 use pvecm_crds::host::LinkOutages;
 
 use crate::components::env::Env;
@@ -34,12 +35,20 @@ impl OutageCounter {
     pub fn update(&mut self, env: &Env, in_stage: bool) {
         self.resume(env);
         let corosync = env.state.corosync.as_ref().filter(|_| !in_stage);
+        let now = Timestamp::from_second(env.host.clock.time().as_second()).unwrap_or_default();
+        self.count(corosync, now);
+    }
+
+    fn count(&mut self, corosync: Option<&CorosyncView>, now: Timestamp) {
         let members = corosync.map(|corosync| corosync.members.clone()).unwrap_or_default();
         if members != self.members {
             (self.members, self.was_up, self.down) = (members, BTreeSet::new(), BTreeSet::new());
         }
-        let now = Timestamp::from_second(env.host.clock.time().as_second()).unwrap_or_default();
         for ((node, link), is_up) in corosync.iter().flat_map(|corosync| &corosync.links) {
+            // A corosync that exits before it has joined connects its links at every start.
+            if !self.members.contains(node) {
+                continue;
+            }
             let at = (link.get().into(), node.get().into());
             if *is_up && self.down.remove(&at) {
                 self.ended.entry(at).or_default().push(now);
@@ -89,5 +98,40 @@ impl OutageCounter {
             })
         };
         self.ended.iter().filter_map(report).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use pvecm_core::ids::LinkNumber;
+
+    use super::*;
+
+    /// Takes link 0 to node 2 down and up several times, and returns the reported counts.
+    fn counts_with_members(members: &[u32]) -> Vec<i32> {
+        let node = |id: u32| NodeId::try_from(id).unwrap();
+        let view = |is_up: bool| CorosyncView {
+            members: members.iter().copied().map(node).collect(),
+            links: BTreeMap::from([((node(2), LinkNumber::ZERO), is_up)]),
+            ..CorosyncView::default()
+        };
+        let now = Timestamp::UNIX_EPOCH;
+        let mut counter = OutageCounter::default();
+        counter.count(Some(&view(true)), now);
+        for _ in 0..5 {
+            counter.count(Some(&view(false)), now);
+            counter.count(Some(&view(true)), now);
+        }
+        counter.report(now).iter().map(|outages| outages.count).collect()
+    }
+
+    #[test]
+    fn counts_the_outages_of_a_link_to_a_member() {
+        assert_eq!(counts_with_members(&[1, 2, 3]), [5]);
+    }
+
+    #[test]
+    fn the_starts_of_a_corosync_that_never_joins_are_no_outages() {
+        assert_eq!(counts_with_members(&[1, 3]), [0; 0]);
     }
 }
