@@ -83,7 +83,8 @@ fn the_agent_reports_under_the_crds_of_the_third_release() -> Result<()> {
 #[ignore = "runs with cargo xtask test --all"]
 fn the_agent_reports_under_the_crds_of_the_fourth_release() -> Result<()> {
     let status = status_under_crds_of(FOURTH, "fourth-crds")?;
-    ensure!(status["settings"].is_object(), "the agent reports no settings: {status}");
+    let rehearsals = &status["health"]["rehearsals"];
+    ensure!(rehearsals.is_object(), "the agent reports no rehearsals: {status}");
     Ok(())
 }
 
