@@ -61,13 +61,12 @@ pub async fn reunite(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
         if !may_replace(stage, old.as_deref()) {
             return Err(not_started(CheckFailure::UnknownLocalFile));
         }
-        let Observation { state, silent } = observe_known(host);
-        if has_regained_quorum(stage, &state, silent.contains(&Source::Corosync)) {
-            return Err(not_started(StageError::QuorumHasReturned));
-        }
+        check_still_without_quorum(host, stage).map_err(not_started)?;
         exit_reason(host).map_err(not_started)?;
         keep(host, task, Rejected::LocalConf, old.as_deref())?;
         back_up_database(host, task).await.map_err(not_started)?;
+        // The backup takes seconds, in which a node that has just booted can bring quorum back.
+        check_still_without_quorum(host, stage).map_err(not_started)?;
         conf_file::install(host, new).map_err(not_started)?;
     }
     if observe_known(host).state.running_version() != Some(stage.config.version)
@@ -86,6 +85,14 @@ pub async fn reunite(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
             result => return result.map_err(ActionError::Failed),
         }
     }
+}
+
+fn check_still_without_quorum(host: &Host, stage: &Stage) -> Result<(), StageError> {
+    let Observation { state, silent } = observe_known(host);
+    if has_regained_quorum(stage, &state, silent.contains(&Source::Corosync)) {
+        return Err(StageError::QuorumHasReturned);
+    }
+    Ok(())
 }
 
 /// pmxcfs keeps only one of the nodes' databases when they meet.

@@ -33,6 +33,8 @@ pub enum Fault {
     LocalPmxcfsDoesNotStart,
     /// corosync.conf reappears in /etc/pve when pmxcfs starts.
     ConfReappears,
+    /// The missing members return while pmxcfs restarts.
+    MembersReturnWithPmxcfs,
     /// /etc/pve is read-only even with quorum.
     ReadOnly,
     /// Another program holds every lock in /etc/pve.

@@ -364,6 +364,9 @@ impl Services for FakeHost {
                     world.pmxcfs_in_cluster = disk.is_some();
                 }
                 world.pmxcfs_runs = true;
+                if world.has(Fault::MembersReturnWithPmxcfs) {
+                    world.votes = None;
+                }
                 if world.has(Fault::ConfReappears) && world.pmxcfs_conf.is_none() {
                     world.pmxcfs_conf = world.set_aside.get(&DiskFile::Conf).cloned();
                 }

@@ -181,6 +181,19 @@ fn a_host_that_has_quorum_again_restarts_only_to_follow_another_member() {
 }
 
 #[test]
+fn a_host_that_gets_quorum_during_the_backup_of_its_database_does_not_restart() {
+    let fake = FakeHost::member(&text(1));
+    fake.world().votes = Some(Votes { expected: 3, total: 1, needed: 2 });
+    fake.world().inject(Fault::MembersReturnWithPmxcfs);
+    let ended = run(&fake, conf(3), Action::Repair(RepairAction::Reunite {}));
+    assert!(
+        matches!(ended, Err(ActionError::NotStarted(StageError::QuorumHasReturned))),
+        "{ended:?}"
+    );
+    assert_eq!(on_disk(&fake), text(1));
+}
+
+#[test]
 fn a_writable_etc_pve_stands_for_quorum_only_while_corosync_is_silent() {
     let has_quorum = |writable, is_silent| {
         let state = HostState { writable, ..HostState::default() };
