@@ -221,10 +221,7 @@ impl World {
             self.checks.disarmed_manually = self.queue_ha_command(at, HaCommand::Disarm).is_ok();
         }
         // While HA is disarmed, the CRM does not finish fencing a node that has returned.
-        let is_done = self.checks.disarmed_manually && self.is_ready();
-        if let Some(at) = member.filter(|at| is_done && self.is_ha_disarmed(*at)) {
-            let _retried_next_round = self.queue_ha_command(at, HaCommand::Arm);
-        }
+        let _retried_next_round = self.arm_ha_again();
         let summary = self.ready_summary();
         let named = summary.split("pve-cluster` on ").nth(1);
         let named = named.and_then(|rest| rest.split(|c: char| !c.is_alphanumeric()).next());
@@ -238,6 +235,16 @@ impl World {
             }
             self.clean_unclaimed(at);
         }
+    }
+
+    /// Arms HA if the administrator has disarmed it for a change that is done. Returns whether the
+    /// command was queued.
+    pub fn arm_ha_again(&mut self) -> bool {
+        let is_done = self.checks.disarmed_manually && self.is_ready();
+        let member =
+            (0..self.hosts.len()).find(|at| self.hosts[*at].quorate() && self.can_commit(*at));
+        let member = member.filter(|at| is_done && self.is_ha_disarmed(*at));
+        member.is_some_and(|at| self.queue_ha_command(at, HaCommand::Arm).is_ok())
     }
 
     /// Follows the step of `AuthkeyDiffers`, if hosts that were declared dead during a rotation have

@@ -42,6 +42,11 @@ pub async fn play(shared: &Shared, desired: &mut DesiredSpec) {
     }
     shared.with(|world| world.request_maintenance(None));
     converge(shared, desired).await;
+    // A disarmed HA starts none of the node's guests, and the maintenance waits for them.
+    if shared.with(World::arm_ha_again) {
+        pause(shared, NOTICED_MS).await;
+        converge(shared, desired).await;
+    }
     if !wait_for(shared, |world| world.permission().is_none()).await {
         shared.with(|world| {
             world.broken(format!("a maintenance never ends: {:?}", world.permission()));
