@@ -40,6 +40,11 @@ pub async fn play(shared: &Shared, desired: &mut DesiredSpec) {
     } else {
         shared.with(|world| world.record("maintenance refused", first));
     }
+    end_maintenance(shared, desired).await;
+}
+
+/// Invariant: the maintenance ends once its request is withdrawn and the guests can start.
+async fn end_maintenance(shared: &Shared, desired: &mut DesiredSpec) {
     shared.with(|world| world.request_maintenance(None));
     converge(shared, desired).await;
     // A disarmed HA starts none of the node's guests, and the maintenance waits for them.
