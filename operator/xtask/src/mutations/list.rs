@@ -234,7 +234,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the writer does not check the parent configuration",
-        finder: Sim("--features none --hosts 3 --tale none --faults persons --from 100"),
+        finder: Sim("--features none --hosts 3 --tale none --faults persons --from 430"),
         edits: &[(KIND_CHECKS, "parent_is_active(expects, observed)?", "()")],
     },
     Bug {
@@ -274,7 +274,7 @@ pub const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a restarted agent does not answer late peers",
-        finder: Sim("--features none --hosts 3 --tale none --faults all --from 1250"),
+        finder: Sim("--features none --hosts 3 --tale none --faults all --from 1850"),
         edits: &[(AGENT_EXECUTOR, "ledger_file.ledger().ended.clone()", "None")],
     },
     Bug {
