@@ -20,6 +20,7 @@ const SHUTDOWN_REQUESTS: u32 = 8;
 enum Node {
     StaysUp,
     StaysUpWithOsd,
+    StaysUpWithDisarmedHa,
     StaysUpUnhealthy,
     Reboots,
 }
@@ -57,7 +58,7 @@ impl Operator {
         self.requests_since_return += 1;
         let host = &mut self.objects[N1]["status"];
         let answer = match self.node {
-            Node::StaysUp | Node::StaysUpWithOsd => None,
+            Node::StaysUp | Node::StaysUpWithOsd | Node::StaysUpWithDisarmedHa => None,
             Node::StaysUpUnhealthy => Some(json!({"task": "Return"})),
             Node::Reboots if self.requests_since_return < SHUTDOWN_REQUESTS => {
                 Some(json!({"task": "Return", "obstacle": "n1 is starting or shutting down"}))
@@ -103,6 +104,9 @@ fn each_with(
             "needs": [{"kind": "LocalDisk", "name": "thin", "guests": [101]}]}]}});
     if node == Node::StaysUpWithOsd {
         objects[N1]["status"]["references"] = json!([{"kind": "CephService", "name": "osd.0"}]);
+    }
+    if node == Node::StaysUpWithDisarmedHa {
+        objects[N1]["status"]["ha"] = json!({"state": "Disarmed", "canDisarm": true});
     }
     let operator = Arc::new(Mutex::new(Operator { objects, node, requests_since_return: 0 }));
     let shared = Arc::clone(&operator);
@@ -167,6 +171,15 @@ fn a_dry_run_shows_each_command_and_the_running_guests() {
     let effects = "n1: a reboot shuts down guests 100, 101 n1: guest 101 would stay off";
     assert!(output.words().contains(effects), "{output:?}");
     assert!(output.words().contains("n2: it is unknown which guests"), "{output:?}");
+}
+
+#[test]
+fn the_plan_names_the_guests_that_a_disarmed_ha_would_not_start() {
+    let plan = |node| each(node, "exit 1", "--dry-run -- ssh {} reboot").0.words();
+    let warning = "n1: HA is disarmed, so it neither moves nor starts guest 100";
+    let disarmed = plan(Node::StaysUpWithDisarmedHa);
+    assert!(disarmed.contains(warning), "{disarmed}");
+    assert!(!plan(Node::StaysUp).contains("disarmed"));
 }
 
 #[test]

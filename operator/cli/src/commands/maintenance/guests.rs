@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pvecm_core::pve::ha::HaState;
 use pvecm_core::pve::references::ReferenceKind;
 use pvecm_core::rollout::maintenance::outlook::Outlook;
 use pvecm_core::situation::guest_table::named_guests;
@@ -91,6 +92,13 @@ pub fn effects(snapshot: &ClusterSnapshot, node: &str, leaving: Leaving) -> Vec<
             "{guests} would stay off{condition}, because neither onboot nor HA starts {them}"
         ));
     }
+    if !of_ha.is_empty() && is_ha_disarmed(snapshot) {
+        lines.push(format!(
+            "HA is disarmed, so it neither moves nor starts {}; to arm it, run \
+             `ha-manager crm-command arm-ha`",
+            named_guests(&of_ha)
+        ));
+    }
     if leaving == Leaving::ByDrain && !movable.is_empty() {
         let guests = named_guests(&movable);
         lines.push(format!(
@@ -99,6 +107,10 @@ pub fn effects(snapshot: &ClusterSnapshot, node: &str, leaving: Leaving) -> Vec<
     }
     lines.extend(unmovable.into_iter().map(|guests| guests.message));
     lines.into_iter().map(|line| format!("{node}: {line}")).collect()
+}
+
+fn is_ha_disarmed(snapshot: &ClusterSnapshot) -> bool {
+    snapshot.observed().current().any(|(_, host)| host.ha == HaState::Disarmed)
 }
 
 /// Names the running guests outside HA that no other node can start as they are.
