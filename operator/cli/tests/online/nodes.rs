@@ -35,7 +35,11 @@ fn objects() -> Vec<Value> {
 }
 
 fn dry_run(command: &str) -> Output {
-    let server = Server::with(objects());
+    dry_run_with(objects(), command)
+}
+
+fn dry_run_with(objects: Vec<Value>, command: &str) -> Output {
+    let server = Server::with(objects);
     let output = Plugin::new(&server.url()).run(&format!("{command} --dry-run"));
     for request in server.take_requests() {
         let is_stored = request.method != "GET" && request.path.contains("pvehosts");
@@ -58,6 +62,19 @@ fn a_dry_run_plans_a_separation() {
     let output = dry_run("node remove n3 --standalone");
     assert_eq!(output.code, Some(0), "{output:?}");
     assert!(output.words().contains("standalone"), "{output:?}");
+}
+
+#[test]
+fn a_separation_names_a_storage_to_share_that_the_node_does_not_share() {
+    let separate = |storages: &str| {
+        let mut objects = objects();
+        objects[3]["status"]["sharedStorages"] = json!(["nas"]);
+        dry_run_with(objects, &format!("node remove n3 --standalone {storages}"))
+    };
+    let misspelled = separate("--share-storage nas --share-storage bakup");
+    assert_eq!(misspelled.code, Some(0), "{misspelled:?}");
+    assert!(misspelled.stderr.contains("shared storage bakup"), "{misspelled:?}");
+    assert!(!separate("--share-storage nas").stderr.contains("shared storage"));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use kube::{Api, ResourceExt as _};
 use pvecm_crds::cluster::DeletionPolicy;
 use pvecm_crds::{CLUSTER_FINALIZER, PveCluster};
 
-use crate::commands::spec::nodes::{host_of, keep_guests, without};
+use crate::commands::spec::nodes::{host_of, keep_guests, note_unknown_storages, without};
 use crate::dialogue::editor::Editor;
 use crate::dialogue::{user, wait};
 use crate::source::live::ClusterSnapshot;
@@ -38,6 +38,7 @@ pub async fn request(
     } else {
         format!("Take {} out of the cluster?", nodes.join(", "))
     };
+    note_unknown_storages(snapshot, storages);
     user::require_consent(is_agreed, &question)?;
     for host in &hosts {
         keep_guests(editor, host, storages).await?;

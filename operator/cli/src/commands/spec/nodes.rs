@@ -308,6 +308,7 @@ async fn remove(
     };
     match standalone {
         Some(storages) => {
+            note_unknown_storages(&snapshot, storages);
             let needed = HostFields { host, need: HostNeed::LiveAlone(storages.to_vec()) };
             Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
         }
@@ -330,6 +331,19 @@ pub fn host_of(spec: &PveClusterSpec, node: &str) -> anyhow::Result<String> {
         let names: Vec<_> = spec.nodes.iter().map(|it| it.name.as_str()).collect();
         format!("the cluster has no node {node}; its nodes are {}", names.join(", "))
     })
+}
+
+/// Names each storage of `--share-storage` that may be misspelled. It is no error, because a name
+/// that matches no storage allows nothing.
+pub fn note_unknown_storages(snapshot: &ClusterSnapshot, storages: &[String]) {
+    let reports = || snapshot.hosts.values().filter_map(|host| host.status.as_ref());
+    for storage in storages {
+        if !reports().any(|report| report.shared_storages.contains(storage)) {
+            output::note(format!(
+                "no node reports a shared storage {storage}; check its ID with `pvesm status`"
+            ));
+        }
+    }
 }
 
 /// Makes a host keep its guests when it leaves its cluster.
