@@ -22,6 +22,7 @@ use rust_corosync::{self as cs, DispatchFlags, TrackFlags, cfg, cmap, cpg, quoru
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::command::run;
+use super::membership::Membership;
 use super::recycled_connection::RecycledConnection;
 use crate::ports::CommandError;
 use crate::ports::{
@@ -47,6 +48,9 @@ const ECHO: &[u8] = b"echo";
 const READ: [&str; 6] =
     ["totem.", "nodelist.", "quorum.", "logging.", "runtime.members.", "runtime.config."];
 const RECONNECT: Duration = Duration::from_millis(250);
+/// How long a query waits for the membership. It is shorter than the deadline of a source, so that
+/// corosync does not seem to hang.
+const MEMBERS_WITHIN: Duration = Duration::from_secs(2);
 
 const NO_CALLBACKS: cfg::Callbacks = cfg::Callbacks { corosync_cfg_shutdown_callback_fn: None };
 
@@ -58,7 +62,7 @@ const NO_VOTE_CALLBACKS: votequorum::Callbacks = votequorum::Callbacks {
 
 static DELIVERED: AtomicU64 = AtomicU64::new(0);
 static EVENTS: OnceLock<UnboundedSender<CorosyncEvent>> = OnceLock::new();
-static MEMBERSHIP: Mutex<(String, BTreeSet<NodeId>)> = Mutex::new((String::new(), BTreeSet::new()));
+static MEMBERSHIP: Membership = Membership::unknown();
 /// A copy of cmap, kept current by change notifications. cmap is iterated only once per connection.
 /// If a reload deletes a key while an iterator points to it, the key stays until the next reload,
 /// and a stage would wait in vain for it to disappear.
@@ -118,7 +122,7 @@ fn listen() -> ! {
             notify_loop(CorosyncEvent::Changed);
             connections.serve();
             *lock(&GROUP_HANDLE) = None;
-            *lock(&MEMBERSHIP) = Default::default();
+            MEMBERSHIP.set(Default::default());
             notify_loop(CorosyncEvent::Down);
         }
         std::thread::sleep(RECONNECT);
@@ -260,7 +264,7 @@ fn on_nodelist(
     _: Vec<cs::NodeId>,
     _: Vec<cs::NodeId>,
 ) {
-    *lock(&MEMBERSHIP) = (format!("{}.{:x}", ring.nodeid, ring.seq), ids(members));
+    MEMBERSHIP.set((format!("{}.{:x}", ring.nodeid, ring.seq), ids(members)));
     notify_loop(CorosyncEvent::Changed);
 }
 
@@ -347,7 +351,7 @@ impl Reader {
         link: LinkNumber,
     ) -> bool {
         if runs_on(values) != Transport::Knet.to_string() {
-            return lock(&MEMBERSHIP).1.contains(&node);
+            return MEMBERSHIP.contains(node);
         }
         let key = format!("stats.knet.node{node}.link{link}.connected");
         let value = self.stats.as_ref().map(|stats| stats.ask(|stats| cmap::get(stats, &key)));
@@ -488,7 +492,10 @@ impl Corosync for RealCorosync {
         self.read(|reader| {
             let values = reader.values()?;
             let quorate = quorum::getquorate(reader.quorum.as_ref()?).ok()?;
-            let (ring, members) = lock(&MEMBERSHIP).clone();
+            // A quorate corosync has members, but only a process that watches it receives them.
+            let expects_members = quorate && EVENTS.get().is_some();
+            let patience = if expects_members { MEMBERS_WITHIN } else { Duration::ZERO };
+            let (ring, members) = MEMBERSHIP.get(patience);
             let links = reader.links(&values);
             let votes = reader.votes(&members);
             let device = reader.device()?;

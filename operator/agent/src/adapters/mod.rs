@@ -20,6 +20,7 @@ mod guests;
 mod ha;
 mod inspector;
 mod lock_directory;
+mod membership;
 mod netlink;
 mod network;
 mod node_references;
