@@ -73,6 +73,9 @@ fn kubectl_gets_the_same_checks_and_the_plan_names_what_ha_cannot_move() -> Resu
     install_recorded_ceph(&n3)?;
     n3.sh("qm create 103 --onboot 1; qm start 103")?;
     wait_for_plan(&lab, REBOOT, "n3: a reboot shuts down guest 103")?;
+    // The agent may have read the file while it had only the lock of `qm create`.
+    let has_onboot = "--for=jsonpath={.status.health.guestTable.nodes[0].startedAtBoot[0]}=103";
+    kubectl(&lab, &["wait", "pvehost/n3", has_onboot, "--timeout=60s"])?;
     let annotate =
         |pairs: &[&str]| kubectl(&lab, &[&["annotate", "pvecluster", CLUSTER], pairs].concat());
     annotate(&["pvecm.io/maintenance=n3", "pvecm.io/maintenance-noout=true"])?;
