@@ -26,6 +26,14 @@ const PINGS: &str = "-m length --length :130";
 /// Matches the packets of a large write but not the token, even at the smallest MTU. knet falls back
 /// to that whenever a link returns.
 const LARGE: &str = "-m length --length 450:";
+const LARGE_WRITE: &str = "head -c 20000 /dev/urandom >/etc/pve/large";
+/// Makes corosync form a new membership, as it does after a lost token.
+const NEW_MEMBERSHIP: &str = "corosync-cmapctl -s runtime.force_gather str yes";
+/// Takes the lab's high priority from the running corosync. One that cannot finish a membership uses
+/// a whole core, and three of them would starve the API servers of all labs on the machine.
+const LOWER_PRIORITY: &str = "pid=$(systemctl show --property=MainPID --value corosync)
+renice --priority 0 --pid $(ls /proc/$pid/task)
+[ ! -e /proc/$pid/autogroup ] || echo 0 >/proc/$pid/autogroup";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -95,17 +103,24 @@ fn the_only_link_loses_8_percent_of_its_packets() -> Result<()> {
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stalled_ring_loads_the_link_over_ipv4() -> Result<()> {
-    rescue_stalled_ring(&lossy("rescuestall4", &IPV4, PINGS, Duration::ZERO)?, &IPV4)
+    rescue_stalled_ring(&lossy("rescuestall4", &IPV4, PINGS, Duration::ZERO)?, &IPV4, LARGE_WRITE)
 }
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stalled_ring_loads_the_link_over_ipv6() -> Result<()> {
-    rescue_stalled_ring(&lossy("rescuestall6", &IPV6, PINGS, Duration::ZERO)?, &IPV6)
+    rescue_stalled_ring(&lossy("rescuestall6", &IPV6, PINGS, Duration::ZERO)?, &IPV6, LARGE_WRITE)
 }
 
-/// Random loss stalls a ring only sometimes. Here the token passes, but one write never does.
-fn rescue_stalled_ring(lab: &Lab, family: &Family) -> Result<()> {
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_ring_that_stalls_between_two_memberships_loads_the_link() -> Result<()> {
+    rescue_stalled_ring(&lossy("rescuesync", &IPV4, PINGS, Duration::ZERO)?, &IPV4, NEW_MEMBERSHIP)
+}
+
+/// Random loss stalls a ring only sometimes. Here the token passes, but the large messages that
+/// n1 sends for the command `cause` never do.
+fn rescue_stalled_ring(lab: &Lab, family: &Family, cause: &str) -> Result<()> {
     wait_until(SOON, "the rescue to be planned", || {
         let change = changes(lab).map_err(|error| format!("{error:#}"))?.pop().unwrap_or_default();
         let risk = &change["spec"]["plan"]["risk"];
@@ -114,16 +129,16 @@ fn rescue_stalled_ring(lab: &Lab, family: &Family) -> Result<()> {
     let iptables = family.iptables;
     let is_complete = "timeout 2 corosync-quorumtool -s | grep -q 'Total votes: *3'";
     everywhere_soon(lab, SOON, "the ring to have all nodes", is_complete)?;
+    everywhere(lab, LOWER_PRIORITY)?;
     everywhere(lab, &format!("{iptables} -A INPUT -i net0 {LARGE} -j DROP"))?;
     let since = lab.host("n1")?.sh("date +%s.%6N")?;
-    let write = "head -c 20000 /dev/urandom >/etc/pve/large";
-    lab.host("n1")?.sh(&format!("systemd-run --quiet sh -c '{write}'"))?;
+    lab.host("n1")?.sh(&format!("systemd-run --quiet sh -c '{cause}'"))?;
     let retransmits = format!("journalctl -u corosync -S @{} -g 'Retransmit List'", since.trim());
-    wait_until(SOON, "the write to stall the ring", || {
+    wait_until(SOON, "the ring to stall", || {
         lab.host("n1").and_then(|n1| n1.sh(&retransmits)).map_err(|error| format!("{error:#}"))
     })?;
     rescue(lab, Fault::Lossy, family)?;
-    // The ring still delivers the messages of n1, which has sent the write.
+    // The ring may still deliver the messages of n1, which has caused the stall.
     let restarted = |host: &&str| {
         let script = "journalctl -u pvecm-agent -g 'restarted corosync, because its ring'";
         lab.host(host).and_then(|host| host.sh(script)).is_ok()
