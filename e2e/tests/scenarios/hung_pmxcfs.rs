@@ -11,6 +11,9 @@ use crate::support::{formed, get, now_ms, undisturbed, wait_ready};
 
 const SOON: Duration = Duration::from_secs(90);
 const REPORTED_WITHIN: Duration = Duration::from_secs(15);
+const BLOCKED_FILE: &str = "/etc/pve/nodes/n3/blocked";
+/// Exists on n3 once pmxcfs has confirmed the creation of `BLOCKED_FILE`.
+const CREATED_MARK: &str = "/root/created";
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
@@ -36,7 +39,14 @@ fn a_corosync_that_hangs_is_reported_until_it_answers() -> Result<()> {
     freeze(&lab, "corosync", "corosync")?;
     lab.host("n3")?.sh("systemctl kill --signal=SIGCONT corosync")?;
     wait_host(&lab, "n3 to be ready", |ready| ready["status"] == "True")?;
-    wait_ready(&lab, SOON).map(drop)
+    wait_ready(&lab, SOON)?;
+    // n3 is alone for a moment before it rejoins. If it creates the file then, pmxcfs drops it again.
+    let has = |host, path| anyhow::Ok(lab.host(host)?.exec(&["test", "-e", path])?.success());
+    if has("n3", CREATED_MARK)? && !has("n1", BLOCKED_FILE)? {
+        println!("n3 created {BLOCKED_FILE}, and pmxcfs dropped it");
+        lab.expect_critical_problem("FileChangesLost");
+    }
+    Ok(())
 }
 
 /// Stops the daemon of a unit on n3, and checks that the status and `doctor` name the source.
@@ -45,7 +55,7 @@ fn freeze(lab: &Lab, unit: &str, source: &str) -> Result<()> {
     let began = Instant::now();
     n3.sh(&format!("systemctl kill --signal=SIGSTOP {unit}"))?;
     // Like the LRM's status, this write hangs while it holds the kernel's lock of the directory.
-    n3.sh("systemd-run --quiet touch /etc/pve/nodes/n3/blocked")?;
+    n3.sh(&format!("systemd-run --quiet sh -c 'true >{BLOCKED_FILE} && touch {CREATED_MARK}'"))?;
     wait_host(lab, "n3 to report the hang", |ready| ready["reason"] == "DoesNotAnswer")?;
     let reported = began.elapsed();
     let doctor = run_in_a_pipe(&n3, "doctor")?;
