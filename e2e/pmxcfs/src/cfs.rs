@@ -12,6 +12,7 @@ use nix::errno::Errno;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use crate::cluster::Link;
+use crate::cluster_id;
 use crate::status::{self, Counters};
 use crate::store::Store;
 use crate::tree::{self, Op, Origin, Tree};
@@ -26,6 +27,8 @@ pub struct Setup {
     /// The host's own corosync.conf.
     pub corosync_conf: PathBuf,
     pub store: Store,
+    /// Whether the process was started with `-l`.
+    pub is_forced_local: bool,
 }
 
 /// The mounted file system.
@@ -99,7 +102,7 @@ impl Cfs {
 
     /// Performs an operation. On success, the change is in the tree and in the database.
     pub fn submit(&self, op: &Op) -> Result<(), Errno> {
-        if reserved(op.paths()) {
+        if reserved(op.paths()) || cluster_id::forbids(op, self.setup.is_forced_local) {
             return Err(Errno::EACCES);
         }
         let mut state = self.state();
@@ -164,7 +167,7 @@ impl Cfs {
             Some(data) => (Kind::File, data.len() as u64),
             None => (Kind::Dir, 0),
         };
-        let mode = tree::mode(path, kind == Kind::Dir, writable);
+        let mode = tree::mode(path, kind == Kind::Dir, writable && path != cluster_id::PATH);
         Ok(Attributes { kind, size, mtime: node.mtime, mode })
     }
 

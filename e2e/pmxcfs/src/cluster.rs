@@ -15,12 +15,12 @@ use nix::errno::Errno;
 use parking_lot::MutexGuard;
 
 use crate::cfs::{Cfs, State, now};
-use crate::confsync;
 use crate::group::{self, Event, Outlet, Runtime};
 use crate::merge::{Member, Merge, Next, Standing};
 use crate::status::{Cluster, Peer};
 use crate::tree::{Op, Origin, Tree};
 use crate::wire::{Message, Reassembly};
+use crate::{cluster_id, confsync};
 
 const CONF: &str = "corosync.conf";
 /// How long a member waits for the members' trees to be synchronised (a merge) before it requests
@@ -95,6 +95,14 @@ impl Link {
         Some((self.merge.view(), outlet))
     }
 
+    /// Whether this member may give the cluster its ID: it is the first of more than half of the nodes,
+    /// and they are in sync. No other part of the cluster can then do the same.
+    fn may_create_id(&self) -> bool {
+        let view = self.merge.view();
+        let is_majority = self.runtime.as_ref().is_some_and(|it| view.len() * 2 > it.nodes.len());
+        is_majority && self.quorate() && self.merge.synced() && view.first() == self.me.as_ref()
+    }
+
     fn answer(&mut self, ticket: u64, answer: Answer) {
         if let Some(waiting) = self.waiting.get_mut(&ticket) {
             *waiting = Some(answer);
@@ -118,6 +126,8 @@ pub fn enter(cfs: &Arc<Cfs>, delay: Duration) {
     });
     let merger = Arc::clone(cfs);
     thread::spawn(move || merger.retry_stalled_merges());
+    let creator = Arc::clone(cfs);
+    thread::spawn(move || creator.create_missing_ids());
     thread::spawn(move || {
         thread::sleep(delay);
         group::connect(sender);
@@ -293,6 +303,20 @@ impl Cfs {
     fn commit(&self, state: &mut State) {
         tracing::info!("[dcdb] notice: all data is up to date");
         confsync::sync(state.tree.file(CONF).unwrap_or_default(), &self.setup.corosync_conf);
+    }
+
+    fn create_missing_ids(&self) {
+        let mut state = self.state();
+        loop {
+            let may_create = state.link.as_ref().is_some_and(Link::may_create_id);
+            if may_create && cluster_id::is_missing(&state.tree) {
+                let create = || cluster_id::create(|op| self.submit_to_group(op));
+                if let Err(errno) = MutexGuard::unlocked(&mut state, create) {
+                    tracing::warn!("[dcdb] notice: cluster-id was not created: {errno}");
+                }
+            }
+            self.changed.wait(&mut state);
+        }
     }
 
     /// Requests a new merge whenever one times out. After a very short interruption, corosync was

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Parser;
-use pmxcfs_standin::cfs::{Cfs, Setup};
+use pmxcfs_standin::cfs::{Cfs, Setup, now};
 use pmxcfs_standin::store::{self, Store};
-use pmxcfs_standin::tree::Tree;
-use pmxcfs_standin::{cluster, daemon, mount};
+use pmxcfs_standin::tree::{Origin, Tree};
+use pmxcfs_standin::{cluster, cluster_id, daemon, mount};
 use tracing_subscriber::EnvFilter;
 
 /// A stand-in for the lab only, NOT Proxmox's pmxcfs. It uses a different database format, and
@@ -82,12 +82,16 @@ fn run(options: &Options) -> Result<()> {
         host,
         corosync_conf: options.corosync_dir.join("corosync.conf"),
         store,
+        is_forced_local: options.local,
     };
     daemon::clear_mount_point(&options.mount)?;
-    let (tree, delay) = match setup.store.load()? {
+    let (mut tree, delay) = match setup.store.load()? {
         Some(tree) => (tree, Duration::ZERO),
         None => (first_tree(&setup, options.local)?, Duration::from_secs(options.join_delay)),
     };
+    if tree.file("corosync.conf").is_none() && cluster_id::is_missing(&tree) {
+        add_cluster_id(&setup, &mut tree)?;
+    }
     let clustered = tree.file("corosync.conf").is_some() && !options.local;
     if options.local && tree.file("corosync.conf").is_some() {
         tracing::warn!("[main] notice: forcing local mode (although corosync.conf exists)");
@@ -113,6 +117,13 @@ fn first_tree(setup: &Setup, local: bool) -> Result<Tree> {
     let tree = store::fresh(conf);
     setup.store.save(&tree).context("storing the first database")?;
     Ok(tree)
+}
+
+/// A standalone host makes its own ID. A member gets that of its cluster, also in forced local mode.
+fn add_cluster_id(setup: &Setup, tree: &mut Tree) -> Result<()> {
+    let origin = Origin { node: 0, time: now() };
+    cluster_id::create(|op| tree.apply(op, origin)).context("creating cluster-id")?;
+    setup.store.save(tree).context("storing cluster-id")
 }
 
 /// The first address of the node name that is not a loopback address. pmxcfs does not start without

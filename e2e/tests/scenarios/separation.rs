@@ -152,10 +152,7 @@ fn both_sides_write(lab: &Lab) -> Result<()> {
     let n1 = lab.host("n1")?;
     let n3 = lab.host("n3")?;
     let id = "grep -xE '[a-z2-7]{20}' /etc/pve/cluster-id";
-    // The real programs have that file only from Proxmox VE 9.3 on.
-    let lacks_id = std::env::var_os("PVECM_HOST_OVERLAY").is_some()
-        && n1.sh("test ! -e /etc/pve/cluster-id").is_ok();
-    ensure!(lacks_id || n1.sh(id)? != n3.sh(id)?, "n3 has kept the cluster's ID");
+    ensure!(n1.sh(id)? != n3.sh(id)?, "n3 has kept the cluster's ID");
     n3.sh("touch /etc/pve/own-n3")?;
     let kept = n3.sh(&format!("cat {ARCHIVE}/n1/node/qemu-server/101.conf"))?;
     ensure!(kept == "name: of-n1\n", "{kept}");

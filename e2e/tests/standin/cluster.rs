@@ -18,6 +18,14 @@ fn a_new_corosync_conf_is_active_everywhere_when_the_rename_returns() {
 }
 
 #[test]
+fn a_cluster_without_an_id_creates_one_for_all_members() {
+    let lab = Lab::formed(2);
+    let read = "grep -xE '[a-z2-7]{20}' /run/pve/cluster-id";
+    lab.hosts.iter().for_each(|host| host.until(5, read));
+    assert_eq!(lab.hosts[0].ok(read), lab.hosts[1].ok(read));
+}
+
+#[test]
 fn a_cluster_without_link_0_lists_its_members() {
     let lab = Lab::bare(1);
     let n1 = &lab.hosts[0];

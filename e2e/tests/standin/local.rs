@@ -25,7 +25,7 @@ fn the_parent_returns_when_the_file_system_is_mounted_and_writable() {
 #[test]
 fn a_new_database_has_no_directories_and_no_guest_list() {
     let (_dir, n1) = mounted();
-    assert_eq!(n1.ok("ls /run/pve"), "local\nlxc\nopenvz\nqemu-server");
+    assert_eq!(n1.ok("ls /run/pve"), "cluster-id\nlocal\nlxc\nopenvz\nqemu-server");
     assert_eq!(n1.ok("cat /run/pve/.vmlist"), r#"{"version":1}"#);
 }
 
@@ -110,6 +110,41 @@ fn a_member_without_corosync_is_read_only_unless_local_mode_is_forced() {
     n1.until(5, "! test -e /run/pve.pid");
     n1.ok(&format!("{} -l", n1.program()));
     n1.ok("touch /run/pve/f && rm /run/pve/corosync.conf");
+}
+
+#[test]
+fn only_pmxcfs_writes_the_cluster_id_and_only_forced_local_mode_gives_it_up() {
+    const READ: &str = "grep -xE '[a-z2-7]{20}' /run/pve/cluster-id";
+    let (_dir, n1) = mounted();
+    let restart = |flags: &str| {
+        n1.ok("kill $(cat /run/pve.pid)");
+        n1.until(5, "! test -e /run/pve.pid");
+        n1.ok(&format!("{} {flags}", n1.program()));
+    };
+    let refuses = |commands: &[&str]| {
+        for command in commands {
+            let error = n1.fails(&format!("cd /run/pve; touch other; {command} cluster-id"));
+            assert!(error.contains("Permission denied"), "{command}: {error}");
+        }
+    };
+    let first = n1.ok(READ);
+    let writes = ["echo x >", ": >>", "truncate -s 0", "touch", "mv -f other"];
+    refuses(&writes);
+    refuses(&["rm -f", "mkdir away; mv -t away"]);
+    assert_eq!(n1.ok("stat -c %a /run/pve/cluster-id"), "440");
+
+    restart("-l");
+    assert_eq!(n1.ok(READ), first);
+    refuses(&writes);
+    n1.ok("cd /run/pve; mv cluster-id away");
+    refuses(&writes);
+    refuses(&["mkdir"]);
+    restart("-l");
+    assert_ne!(n1.ok(READ), first);
+
+    n1.ok("cd /run/pve; rm -f cluster-id; echo 'totem {}' > corosync.conf");
+    restart("-l");
+    n1.fails("test -e /run/pve/cluster-id");
 }
 
 #[test]

@@ -9,7 +9,8 @@ fn member(dir: &tempfile::TempDir) -> Cfs {
     let store = Store::lock(&dir.path().join("config.db"), false).unwrap();
     let corosync_conf = dir.path().join(CONF);
     let address = [10, 0, 0, 1].into();
-    Cfs::new(Setup { host: "n1".into(), address, corosync_conf, store }, fresh(None), true)
+    let setup = Setup { host: "n1".into(), address, corosync_conf, store, is_forced_local: false };
+    Cfs::new(setup, fresh(None), true)
 }
 
 fn receive(cfs: &Cfs, from: Member, message: &Message) {

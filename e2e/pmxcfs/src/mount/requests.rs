@@ -6,12 +6,13 @@ use std::time::SystemTime;
 
 use fuser::{
     BsdFileFlags, FileAttr, FileHandle, Filesystem, FopenFlags, Generation, INodeNo, LockOwner,
-    OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty,
-    ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
+    OpenAccMode, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory,
+    ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
 };
 use nix::errno::Errno;
 
 use super::{Adapter, BLOCK, TTL, fuse_error, seconds};
+use crate::cluster_id;
 use crate::tree::Op;
 
 const BLOCKS: u64 = 32768;
@@ -146,8 +147,15 @@ impl Filesystem for Adapter {
         done(rename(), reply);
     }
 
-    fn open(&self, _: &Request, ino: INodeNo, _: OpenFlags, reply: ReplyOpen) {
-        match self.path(ino).and_then(|path| self.cfs.attributes(&path)) {
+    fn open(&self, _: &Request, ino: INodeNo, flags: OpenFlags, reply: ReplyOpen) {
+        let open = || {
+            let path = self.path(ino)?;
+            if path == cluster_id::PATH && flags.acc_mode() != OpenAccMode::O_RDONLY {
+                return Err(Errno::EACCES);
+            }
+            self.cfs.attributes(&path)
+        };
+        match open() {
             // Use direct I/O, because the page cache would hide other members' writes.
             Ok(_) => reply.opened(FileHandle(0), FopenFlags::FOPEN_DIRECT_IO),
             Err(errno) => reply.error(fuse_error(errno)),
