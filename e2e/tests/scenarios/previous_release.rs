@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use pvecm_compat::{FIRST, FOURTH, SECOND, THIRD};
+use pvecm_compat::{FIFTH, FIRST, FOURTH, SECOND, THIRD};
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
 use pvecm_e2e::previous_release::{Previous, released_chart};
@@ -85,6 +85,14 @@ fn the_agent_reports_under_the_crds_of_the_fourth_release() -> Result<()> {
     let status = status_under_crds_of(FOURTH, "fourth-crds")?;
     let rehearsals = &status["health"]["rehearsals"];
     ensure!(rehearsals.is_object(), "the agent reports no rehearsals: {status}");
+    Ok(())
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn the_agent_reports_under_the_crds_of_the_fifth_release() -> Result<()> {
+    let status = status_under_crds_of(FIFTH, "fifth-crds")?;
+    ensure!(status["health"]["bootedAt"].is_string(), "the agent reports no boot time: {status}");
     Ok(())
 }
 

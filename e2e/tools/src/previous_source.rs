@@ -10,7 +10,7 @@ use crate::command;
 
 /// The commit that this tree stays compatible with. It is built unchanged, so its agent reports the
 /// version that the planner compares on real hosts. This tree has a higher version.
-pub const COMMIT: &str = "85b297fa6bf9b51b8e6cb9ba00910e6fff72a850";
+pub const COMMIT: &str = "e0d7b3d411c015204f499bded3caa057bda56ba7";
 
 /// Extracts the commit's files, with the present time so that cargo reuses no crate of another
 /// previous version.

@@ -12,7 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The previous version, which is also the name of its directory in `stored/`.
-pub const PREVIOUS: &str = "85b297fa";
+pub const PREVIOUS: &str = "e0d7b3d4";
 
 /// The first release. Agents still report their status under its CRDs.
 pub const FIRST: &str = "c930d4d";
@@ -26,27 +26,34 @@ pub const THIRD: &str = "d7d065f0";
 /// The fourth release. Agents still report their status under its CRDs.
 pub const FOURTH: &str = "071cf263";
 
+/// The fifth release. Agents still report their status under its CRDs.
+pub const FIFTH: &str = "85b297fa";
+
 /// The versions whose directory in `stored/` has the agent's files and messages.
-pub const RELEASES: [&str; 5] = [FIRST, SECOND, THIRD, FOURTH, PREVIOUS];
+pub const RELEASES: [&str; 6] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, PREVIOUS];
 
 /// The versions whose directory in `stored/` also has the files of host edits, a bulletin and a
 /// catalog.
-pub const HOST_EDIT_RELEASES: [&str; 3] = [THIRD, FOURTH, PREVIOUS];
+pub const HOST_EDIT_RELEASES: [&str; 4] = [THIRD, FOURTH, FIFTH, PREVIOUS];
 
 /// The versions whose directory in `stored/` also has the history of /etc/pve, the boot records, the
 /// announcements, the files about a server on a node, the earlier specs and the web logins.
-pub const HISTORY_RELEASES: [&str; 2] = [FOURTH, PREVIOUS];
+pub const HISTORY_RELEASES: [&str; 3] = [FOURTH, FIFTH, PREVIOUS];
 
 /// The versions whose directory in `stored/` also has an outside copy, a node's saved files, and the
 /// announcements about those, about guests and about failed trials.
-pub const COPY_RELEASES: [&str; 1] = [PREVIOUS];
+pub const COPY_RELEASES: [&str; 2] = [FIFTH, PREVIOUS];
+
+/// The versions whose directory in `stored/` also has a sheet with lines to type, the files of a
+/// restore, the hosts' memory and the records of a maintenance. Their outside copy is of a cluster.
+pub const MEMORY_RELEASES: [&str; 1] = [PREVIOUS];
 
 /// The versions whose directory in `stored/` has the files of the standalone server.
-pub const SERVER_RELEASES: [&str; 4] = [SECOND, THIRD, FOURTH, PREVIOUS];
+pub const SERVER_RELEASES: [&str; 5] = [SECOND, THIRD, FOURTH, FIFTH, PREVIOUS];
 
 /// Every version that has a directory in `stored/`, the oldest first. API objects outlive several
 /// upgrades.
-pub const VERSIONS: [&str; 6] = ["8a54704", FIRST, SECOND, THIRD, FOURTH, PREVIOUS];
+pub const VERSIONS: [&str; 7] = ["8a54704", FIRST, SECOND, THIRD, FOURTH, FIFTH, PREVIOUS];
 
 /// If this variable is set, [`assert_kept`] adds the present names to the list. It never removes
 /// one.

@@ -8,6 +8,7 @@ mod agent;
 mod names;
 mod objects;
 mod programs;
+mod restore;
 
 use pvecm_crds::cases::lost;
 use serde::Serialize;
