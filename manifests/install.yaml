@@ -7434,7 +7434,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator
   namespace: pvecm-system
 ---
@@ -7445,7 +7445,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-lease
   namespace: pvecm-system
 rules:
@@ -7472,7 +7472,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator
 rules:
 - apiGroups:
@@ -7534,7 +7534,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
   name: pvecm-operator-admin
 rules:
@@ -7554,7 +7554,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-approver
 rules:
 - apiGroups:
@@ -7585,7 +7585,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
   name: pvecm-operator-edit
@@ -7609,7 +7609,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-enroller
 rules:
 - apiGroups:
@@ -7686,7 +7686,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -7718,7 +7718,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-lease
   namespace: pvecm-system
 roleRef:
@@ -7737,7 +7737,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -7755,7 +7755,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator
   namespace: pvecm-system
 spec:
@@ -7774,7 +7774,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator
   namespace: pvecm-system
 spec:
@@ -7789,7 +7789,7 @@ spec:
         app.kubernetes.io/instance: pvecm-operator
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/name: pvecm-operator
-        app.kubernetes.io/version: 0.3.0
+        app.kubernetes.io/version: 0.4.0
     spec:
       automountServiceAccountToken: true
       containers:
@@ -7810,7 +7810,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        image: pvecm-operator:0.3.0
+        image: pvecm-operator:0.4.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           httpGet:
@@ -7853,7 +7853,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-agents
 spec:
   failurePolicy: Fail
@@ -7905,7 +7905,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-approval
 spec:
   failurePolicy: Fail
@@ -7938,7 +7938,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-finalizer
 spec:
   failurePolicy: Fail
@@ -8004,7 +8004,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-rollout
 spec:
   failurePolicy: Fail
@@ -8077,7 +8077,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-agents
 spec:
   policyName: pvecm-operator-agents
@@ -8091,7 +8091,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-approval
 spec:
   policyName: pvecm-operator-approval
@@ -8105,7 +8105,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-finalizer
 spec:
   policyName: pvecm-operator-finalizer
@@ -8119,7 +8119,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-rollout
 spec:
   paramRef:

@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 ---
 # Source: pvecm-operator/templates/aggregate.yaml
 # Extends the built-in roles to the three kinds. None may create a PveChange or write a status,
@@ -21,7 +21,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
@@ -44,7 +44,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -62,7 +62,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -79,7 +79,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
 - apiGroups: [pvecm.io]
@@ -100,7 +100,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
 - apiGroups: [pvecm.io]
@@ -137,7 +137,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
   - apiGroups: [pvecm.io]
@@ -167,7 +167,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -188,7 +188,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 rules:
 - apiGroups: [coordination.k8s.io]
@@ -208,7 +208,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -229,7 +229,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   selector:
@@ -247,7 +247,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   replicas: 1
@@ -261,7 +261,7 @@ spec:
         app.kubernetes.io/instance: pvecm-operator
         app.kubernetes.io/managed-by: kustomize
         app.kubernetes.io/name: pvecm-operator
-        app.kubernetes.io/version: 0.3.0
+        app.kubernetes.io/version: 0.4.0
     spec:
       serviceAccountName: pvecm-operator
       automountServiceAccountToken: true
@@ -274,7 +274,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: operator
-        image: "pvecm-operator:0.3.0"
+        image: "pvecm-operator:0.4.0"
         imagePullPolicy: IfNotPresent
         args:
         - --listen=[::]:8080
@@ -318,7 +318,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   failurePolicy: Fail
@@ -376,7 +376,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   failurePolicy: Fail
@@ -410,7 +410,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   failurePolicy: Fail
@@ -484,7 +484,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   failurePolicy: Fail
@@ -571,7 +571,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   policyName: pvecm-operator-agents
@@ -585,7 +585,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   policyName: pvecm-operator-approval
@@ -599,7 +599,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   policyName: pvecm-operator-finalizer
@@ -613,7 +613,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   policyName: pvecm-operator-rollout

@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
     grafana_dashboard: "1"
 data:
   pvecm-operator.json: |
@@ -777,7 +777,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 spec:
   groups:
   - name: pvecm-operator
@@ -867,7 +867,7 @@ metadata:
     app.kubernetes.io/instance: pvecm-operator
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
-    app.kubernetes.io/version: 0.3.0
+    app.kubernetes.io/version: 0.4.0
 spec:
   selector:
     matchLabels:

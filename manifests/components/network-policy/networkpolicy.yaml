@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   podSelector:

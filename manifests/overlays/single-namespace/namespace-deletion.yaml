@@ -10,7 +10,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   # The policy cannot be evaluated without the CRDs, and there is then nothing to wait for.
@@ -43,7 +43,7 @@ metadata:
   labels:
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/instance: pvecm-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: kustomize
 spec:
   policyName: pvecm-operator-namespace-deletion

@@ -7,7 +7,7 @@ spec:
   project: default
   source:
     repoURL: https://git.example.net/pvecm-operator.git
-    targetRevision: v0.3.0
+    targetRevision: v0.4.0
     path: charts/pvecm-operator
     helm:
       releaseName: pvecm-operator

@@ -7,7 +7,7 @@ spec:
   interval: 1h
   url: https://git.example.net/pvecm-operator.git
   ref:
-    tag: v0.3.0
+    tag: v0.4.0
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease
