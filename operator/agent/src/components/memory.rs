@@ -62,3 +62,24 @@ fn write(host: &Host, memory: Option<&ClusterMemory>) -> io::Result<()> {
         None => host.disk.remove(DiskFile::ClusterMemory),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use pvecm_compat::{MEMORY_RELEASES, stored};
+    use pvecm_crds::cases::lost;
+    use serde_json::json;
+
+    use super::*;
+    use crate::testing::FakeHost;
+
+    #[test]
+    fn the_memory_of_a_released_agent_round_trips() {
+        for release in MEMORY_RELEASES {
+            let released = stored(release, "memory.json");
+            let host = FakeHost::fresh().host();
+            host.disk.replace(DiskFile::ClusterMemory, released.as_bytes()).unwrap();
+            let loaded = json!(Memory::load(&host).stored());
+            assert_eq!(lost(&serde_json::from_str(&released).unwrap(), &loaded), [""; 0]);
+        }
+    }
+}

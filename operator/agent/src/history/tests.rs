@@ -585,3 +585,12 @@ fn the_spec_replaces_damaged_settings_also_with_the_defaults() {
     settings::write(&host, pvecm_crds::cluster::FileHistory::default()).unwrap();
     assert_eq!(host.disk.read(DiskFile::HistorySettings).unwrap().unwrap(), b"{}");
 }
+
+#[test]
+fn the_state_of_a_release_keeps_its_deletion() {
+    for release in pvecm_compat::MEMORY_RELEASES {
+        let released = stored(release, "history-state.json");
+        let state: super::store::State = serde_json::from_str(&released).unwrap();
+        assert_eq!(lost(&serde_json::from_str(&released).unwrap(), &json!(state)), [""; 0]);
+    }
+}

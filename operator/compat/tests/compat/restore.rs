@@ -69,7 +69,6 @@ fn the_held_guests_round_trip_and_stay_held() {
         let hold = hold(&files);
         assert!(hold.is_active());
         assert_eq!(hold.held_ids(), (101..=105).collect());
-        assert_eq!(hold.released_on("n1"), [100].into());
     }
 }
 

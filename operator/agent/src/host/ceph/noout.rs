@@ -110,3 +110,22 @@ fn store(host: &Host, record: &Record) -> io::Result<()> {
     }
     host.disk.replace(DiskFile::Noout, &serde_json::to_vec(record)?)
 }
+
+#[cfg(test)]
+mod tests {
+    use pvecm_compat::{MEMORY_RELEASES, stored};
+    use pvecm_crds::cases::lost;
+    use serde_json::json;
+
+    use super::*;
+
+    /// The agent may be upgraded during the maintenance. A flag that it forgot would stay for good.
+    #[test]
+    fn the_record_of_a_released_agent_round_trips() {
+        for release in MEMORY_RELEASES {
+            let released = stored(release, "noout.json");
+            let record: Record = serde_json::from_str(&released).unwrap();
+            assert_eq!(lost(&serde_json::from_str(&released).unwrap(), &json!(record)), [""; 0]);
+        }
+    }
+}

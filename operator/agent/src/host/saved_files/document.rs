@@ -155,7 +155,10 @@ mod tests {
 
     #[test]
     fn the_stored_document_keeps_its_bytes() {
-        assert_eq!(Document::parse(saved_text().as_bytes()).unwrap().text(), saved_text());
+        for release in pvecm_compat::COPY_RELEASES {
+            let released = pvecm_compat::stored(release, "host-files/n1.json");
+            assert_eq!(Document::parse(released.as_bytes()).unwrap().text(), released);
+        }
     }
 
     #[test]

@@ -46,3 +46,27 @@ pub async fn finish(gate: &Gate) -> anyhow::Result<()> {
     })
     .await
 }
+
+#[cfg(test)]
+mod tests {
+    use pvecm_compat::{MEMORY_RELEASES, stored};
+    use pvecm_crds::cases::lost;
+    use pvecm_crds::maintenance::NOOUT_ANNOTATION;
+
+    use super::*;
+
+    /// The command of a turn may upgrade the server, so another version resumes the run.
+    #[test]
+    fn the_run_of_a_released_plugin_is_read_whole() {
+        for release in MEMORY_RELEASES {
+            let released = stored(release, "cluster-in-maintenance.json");
+            let cluster: PveCluster = serde_json::from_str(&released).unwrap();
+            assert_eq!(lost(&serde_json::from_str(&released).unwrap(), &json!(cluster)), [""; 0]);
+            assert_eq!(cluster.maintenance_request(), Some("n3"));
+            assert_eq!(cluster.annotations()[NOOUT_ANNOTATION], "true");
+            assert_eq!(cluster.annotations()[REMAINING], "n3,n2");
+            assert_eq!(noted_guests(&cluster), [104].into());
+            assert_eq!(staying_off(&cluster), [104].into());
+        }
+    }
+}
