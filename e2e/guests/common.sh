@@ -50,7 +50,17 @@ guest_command() {
     STANDIN_BYPASS_HA=1 "$program" "$1" "${2#*:}" "${@:3}"
 }
 
-# Ends the process of guest $1, which needs no configuration.
+# Starts guest $1 as an administrator would. For a guest under HA, that only changes HA's request.
+request_start() {
+    local program=qm
+    [[ $1 == ct:* ]] && program=pct
+    "$program" start "${1#*:}"
+}
+
+# Ends the process of guest $1, which needs no configuration. While the host goes down, `systemctl stop`
+# would wait for the unit that calls this.
 end_guest() {
-    systemctl stop "guest-${1#*:}.service"
+    local unit=guest-${1#*:}.service
+    systemctl kill "$unit" 2>/dev/null || true
+    until [[ $(systemctl show --value --property=ActiveState "$unit") =~ ^(inactive|failed|)$ ]]; do pause 0.02; done
 }

@@ -45,13 +45,15 @@ start_process() {
         if holds_volume "$key" "${main[$key]}"; then require_volume "${main[$key]%%,*}"; fi
     done
     request_hardware
-    systemd-run --quiet --collect --unit="guest-$id" /usr/share/pve-standin/guests/process "$guest"
+    # At a shutdown, systemd then kills only what these two units have left running.
+    systemd-run --quiet --collect --unit="guest-$id" --property='Before=pve-ha-lrm.service pve-guests.service' \
+        /usr/share/pve-standin/guests/process "$guest"
     await_process
 }
 
 # Gives the running process what the main section has for the hardware keys in the arguments.
 plug() {
-    local key pid_file
+    local key
     load_hardware
     for key; do
         unset 'hardware[$key]'
@@ -59,6 +61,18 @@ plug() {
         hardware[$key]=${main[$key]}
         if holds_volume "$key" "${main[$key]}"; then require_volume "${main[$key]%%,*}"; fi
     done
+    update_process
+}
+
+# Takes the device $1 from the running process, whatever the main section has.
+unplug() {
+    load_hardware
+    unset 'hardware[$1]'
+    update_process
+}
+
+update_process() {
+    local pid_file
     request_hardware
     pid_path pid_file "$guest"
     kill -USR1 "$(<"$pid_file")"

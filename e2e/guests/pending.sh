@@ -4,6 +4,9 @@
 # The properties of an attached disk that need a restart.
 readonly COLD_PROPERTIES=(aio cache discard iothread product queues ro ssd vendor)
 
+# The keys whose hot-unplug has failed.
+busy=()
+
 has_pending() {
     ((${#pending[@]} + ${#deletions[@]}))
 }
@@ -104,13 +107,29 @@ note_for_cloudinit() {
     if [[ -n $added ]]; then cloudinit[added]=${added%,}; else unset 'cloudinit[added]'; fi
 }
 
+# Whether the deletion of key $1 fails halfway. QEMU drops a SCSI disk at once. After the last one, the guest
+# must release the controller.
+fails_to_unplug() {
+    local key
+    [[ $1 == scsi[0-9]* && -v deletions[$1] && ${main[name]:-} == *noacpi* ]] || return
+    for key in "${!main[@]}"; do
+        [[ $key == "$1" || $key != scsi[0-9]* ]] || return
+    done
+}
+
 # Applies those changes of the keys in the arguments that the running guest can take.
 hotplug_keys() {
     local key plugged=()
     for key; do
         is_pending "$key" || continue
         can_hotplug "$key" || continue
+        if fails_to_unplug "$key"; then
+            unplug "$key"
+            busy+=("$key")
+            continue
+        fi
         note_for_cloudinit "$key"
+        start_dhcp_client "$key"
         apply_key "$key"
         if is_hardware "$key"; then plugged+=("$key"); fi
     done

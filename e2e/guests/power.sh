@@ -51,12 +51,13 @@ run_start() {
     start_process
 }
 
-run_stop() {
+# Ends the process in a task of the type qm$1 or vz$1.
+stop_guest() {
     if is_left_to_ha; then
         request_from_ha stopped hastop
         return
     fi
-    begin_task qmstop vzstop
+    begin_task "qm$1" "vz$1"
     load_unlocked_config
     guest_runs "$guest" || return 0
     end_guest "$guest"
@@ -64,13 +65,39 @@ run_stop() {
     if is_vm; then apply_all_pending; fi
 }
 
+run_stop() {
+    stop_guest stop
+}
+
 run_shutdown() {
-    run_stop
+    stop_guest shutdown
+}
+
+# Prints the drives and the interfaces of the process. Each has only the first two of its counters.
+print_devices() {
+    local key drives='' interfaces=''
+    load_hardware
+    for key in $(printf '%s\n' "${!hardware[@]}" | LC_ALL=C sort); do
+        if [[ $key =~ $SLOT && $key != tpmstate* ]]; then
+            drives+="\t$key:\n\t\taccount_failed: 1\n\t\taccount_invalid: 1\n"
+        elif [[ $key == net[0-9]* ]]; then
+            interfaces+="\ttap${id}i${key#net}:\n\t\tnetin: 0\n\t\tnetout: 0\n"
+        fi
+    done
+    printf %b "${drives:+blockstat:\n$drives}${interfaces:+nics:\n$interfaces}"
 }
 
 run_status() {
+    local status=stopped pid_file
     load_config
-    if guest_runs "$guest"; then echo 'status: running'; else echo 'status: stopped'; fi
+    if guest_runs "$guest"; then status=running; fi
+    if has_flag verbose && is_vm && [[ $status == running ]]; then
+        print_devices
+        pid_path pid_file "$guest"
+        printf 'pid: %s\nqmpstatus: running\n' "$(<"$pid_file")"
+    fi
+    echo "status: $status"
+    if has_flag verbose; then echo "vmid: $id"; fi
 }
 
 run_suspend() {

@@ -134,6 +134,7 @@ run_set() {
         apply_keys "${edited[@]}"
     fi
     save_config
+    ((${#busy[@]} == 0)) || fail "${busy[*]}: hotplug problem - the guest has not released the controller"
 }
 
 run_unlock() {

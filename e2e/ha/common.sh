@@ -6,11 +6,12 @@
 . /usr/share/pve-standin/guests/common.sh
 
 # Times in seconds. README.md compares them with those of pve-ha-manager.
-readonly ROUND=2 WAITING_ROUND=5 FENCE_DELAY=15 LOCK_LIFETIME=30 FORGET_DELAY=30 \
+readonly ROUND=2 WAITING_ROUND=5 FENCE_DELAY=15 LOCK_LIFETIME=30 FORGET_DELAY=30 ERROR_DELAY=30 \
     LRM_IDLE_DELAY=20 CRM_IDLE_DELAY=30 WATCHDOG_TIMEOUT=60 DEVICE_TIMEOUT=10
 
 readonly LOCKS=/etc/pve/priv/lock
 readonly MANAGER_STATUS=/etc/pve/ha/manager_status
+readonly HA_RULES=/etc/pve/ha/rules.cfg
 readonly COMMANDS=/etc/pve/ha/crm_commands
 readonly WATCHDOGS=/run/watchdog-mux.clients
 

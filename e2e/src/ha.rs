@@ -10,7 +10,7 @@ use crate::hosts::{Host, Shell};
 use crate::lab::Lab;
 use crate::wait::wait_until;
 
-const CONTROL: &str = "Package: pve-ha-manager\nVersion: 5.1.3+standin\nArchitecture: all\n\
+const CONTROL: &str = "Package: pve-ha-manager\nVersion: 5.2.8+standin\nArchitecture: all\n\
     Maintainer: pvecm-operator\nDescription: the lab's stand-in for Proxmox VE's HA stack\n";
 
 /// Where a host builds the package.

@@ -4,7 +4,7 @@
 const GUEST_COMMANDS: &str = include_str!("../../guests/qm");
 
 /// The scripts, by their path below the root.
-pub(super) const SCRIPTS: [(&str, &str); 34] = [
+pub(super) const SCRIPTS: [(&str, &str); 35] = [
     ("usr/bin/pvecm", include_str!("pvecm")),
     ("usr/bin/pveproxy", include_str!("../../daemons/pveproxy")),
     ("usr/bin/pvestatd", include_str!("../../daemons/pvestatd")),
@@ -39,6 +39,7 @@ pub(super) const SCRIPTS: [(&str, &str); 34] = [
     ("usr/share/pve-standin/guests/process", include_str!("../../guests/process")),
     ("usr/share/pve-standin/start-at-boot", include_str!("../../guests/start-at-boot")),
     ("usr/share/pve-standin/ha.sh", include_str!("../../ha/common.sh")),
+    ("usr/share/pve-standin/ha-rules.sh", include_str!("../../ha/rules.sh")),
 ];
 
 /// The units that start at boot, by their name.

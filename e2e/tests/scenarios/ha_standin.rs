@@ -7,6 +7,9 @@ use anyhow::{Result, ensure};
 use pvecm_e2e::{Host, Lab, Level, Options, ha, wait_until};
 use serde_json::Value;
 
+use crate::server::refuses;
+use crate::support::wait_for;
+
 /// Long enough for the real HA manager to fence a node, if `PVECM_HOST_OVERLAY` supplies it.
 const DEADLINE: Duration = Duration::from_secs(240);
 
@@ -137,6 +140,30 @@ fn a_guest_is_frozen_for_a_reboot_and_leaves_for_a_maintenance() -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
+fn disabling_a_guest_in_error_shuts_it_down_and_a_removal_purges_its_rule() -> Result<()> {
+    const FILE: &str = "/etc/pve/local/qemu-server/100.conf";
+    let lab = cluster("ha-error")?;
+    let n2 = lab.host("n2")?;
+    ha::add_guest(&n2, 100)?;
+    ha::add_guest(&n2, 101)?;
+    wait_for(&lab, "n2", "qm status 100 | grep running")?;
+    n2.sh(&format!(
+        "ha-manager rules add node-affinity home --nodes n2 --resources vm:100,vm:101
+         cp {FILE} saved; rm {FILE}"
+    ))?;
+    wait_for(&lab, "n2", "ha-manager status | grep 'vm:100 (n2, error)'")?;
+    n2.sh(&format!("cp saved {FILE}; qm status 100 | grep running"))?;
+    refuses(&n2, "ha-manager set vm:100 --state started", "in error state")?;
+    n2.sh("ha-manager set vm:100 --state disabled")?;
+    wait_for(&lab, "n2", "qm status 100 | grep stopped")?;
+
+    n2.sh("ha-manager remove vm:100; grep 'resources vm:101$' /etc/pve/ha/rules.cfg
+           ha-manager remove vm:101; ! grep home /etc/pve/ha/rules.cfg")
+        .map(drop)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_new_name_in_the_nodelist_blocks_a_disarm() -> Result<()> {
     let lab = cluster("ha-name")?;
     let n1 = lab.host("n1")?;
@@ -161,7 +188,7 @@ pub fn cluster(name: &str) -> Result<Lab> {
                  start corosync; systemctl start pve-cluster")?;
     }
     for host in lab.hosts() {
-        host.run(&["pvecm", "updatecerts"])?;
+        host.sh("pvecm updatecerts; systemctl reload pveproxy")?;
     }
     ha::install(&lab)?;
     Ok(lab)
@@ -178,7 +205,7 @@ fn conf(version: u32, nodes: &[u8]) -> String {
 }
 
 /// A lab host that reboots stays off.
-fn shut_down_for_reboot(host: &Host<'_>) -> Result<()> {
+pub fn shut_down_for_reboot(host: &Host<'_>) -> Result<()> {
     host.exec(&["systemctl", "reboot"])?;
     wait_until(DEADLINE, &format!("{} to be off", host.name()), || match host.is_on() {
         Ok(false) => Ok(()),

@@ -9,7 +9,7 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::wait::wait_until;
 
 use crate::removal::of;
-use crate::support::{apply, changes, kubectl, lab, wait_ready, wait_stalled_with};
+use crate::support::{ForeignLock, apply, changes, kubectl, lab, wait_ready, wait_stalled_with};
 
 const LONG: Duration = Duration::from_secs(60);
 const HARDENED: &str = "/etc/ssh/sshd_config.d/hardened.conf";
@@ -43,6 +43,8 @@ fn a_join_needs_root_login_a_local_name_and_a_certificate() -> Result<()> {
     stalls(&lab, "NameNotResolved", "the name n3 resolves to 10.50.0.77")?;
     let for_the_cluster = "Match Address 10.50.0.0/24\nPermitRootLogin prohibit-password";
     n3.sh(&format!("echo '{for_the_cluster}' >>/etc/ssh/sshd_config; systemctl reload ssh"))?;
+    // `pvecm updatecerts` renews such a CA, unless it cannot get this lock.
+    let lock = ForeignLock::take(&lab, "/etc/pve/priv/lock/domain-pve-root-ca")?;
     n3.sh("cp /root/hosts /etc/hosts")?;
 
     let error = "CA expires in less than 2 weeks";
@@ -50,6 +52,7 @@ fn a_join_needs_root_login_a_local_name_and_a_certificate() -> Result<()> {
     doctor_reports(&n3, error)?;
     ensure!(reloads(&n3)? == 0, "pveproxy was reloaded without a certificate");
     n1.sh(&format!("cat /root/ca.pem >{CA}"))?;
+    lock.give_back(&lab)?;
     n3.run(&["pvecm", "updatecerts", "--force"])?;
     wait_ready(&lab, LONG)?;
     wait_until(LONG, "a reload of pveproxy", || match reloads(&n3) {
