@@ -75,6 +75,8 @@ impl<'survey> RemoteSite<'survey> {
             .replace("/usr/local/bin/pvecm-recorder", RECORDER)
             .replace("/var/log/pvecm-recorder.jsonl", RECORD_FILE);
         for Facts { host, .. } in &self.survey.nodes {
+            // What an earlier use of the host has left in its journal is no finding.
+            judge::excuse_kills(&self.directory, host)?;
             judge::examine(&self.directory, std::slice::from_ref(host))?;
             host.write_file(RECORDER, &recorder, 0o755)?;
             host.run(&[RECORDER, "--version"]).context("build on the nodes' Debian release")?;

@@ -5,6 +5,7 @@
 
 mod guests;
 mod ha;
+mod kills;
 mod node;
 mod peers;
 mod volumes;
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, ensure};
 
 pub use self::guests::remember_guests;
+pub use self::kills::excuse_kills;
 use self::node::Node;
 use crate::hosts::Shell;
 use crate::wait::wait_until;
@@ -27,7 +29,7 @@ const HA_PATIENCE: Duration = Duration::from_secs(240);
 
 /// Fails unless these hosts, and no others, work together as a cluster. A single host may also be
 /// standalone. The error has one line for each trial that failed on a node.
-/// The directory has the guests of [`remember_guests`].
+/// The directory has the guests of [`remember_guests`], and the times of [`excuse_kills`].
 pub fn examine(directory: &impl AsRef<Path>, hosts: &[impl Shell]) -> Result<()> {
     let directory = directory.as_ref();
     let nodes = hosts.iter().map(|host| Node::of(host)).collect::<Result<Vec<_>>>()?;
@@ -67,6 +69,7 @@ fn findings_on(directory: &Path, node: &Node<'_>, nodes: &[Node<'_>]) -> Vec<Str
     let patience = began.elapsed() + PATIENCE;
     attempt("the check of running guests", patience, &|| guests::check_processes(directory, node));
     attempt("the check of volumes", patience, &|| guests::check_volumes(node));
+    attempt("the check of shutdowns", patience, &|| kills::check(directory, node.host));
     findings
 }
 

@@ -2,6 +2,7 @@
 //! cluster without the operator.
 
 use anyhow::{Context as _, Result};
+use pvecm_e2e::judge::excuse_kills;
 use pvecm_e2e::{Lab, Level, Options};
 
 use crate::adoption::{form, plain};
@@ -61,6 +62,18 @@ const TASKS: &str = r#"conf=/etc/pve/local/qemu-server/102.conf; images=/var/lib
     qm destroy 102; not ls $images/*
     grep -Ex 'UPID:n1:([0-9A-F]{8}:){3}qmdestroy:102:root@pam: [0-9A-F]{8} OK' /var/log/pve/tasks/index"#;
 
+const FAILED_UNPLUG: &str = r#"conf=/etc/pve/local/qemu-server/104.conf
+    has_drive() { qm status 104 --verbose | sed -n '/^blockstat:/,/^[a-z]/p' | grep -P "^\t$1:"; }
+    qm create 104 --name noacpi --virtio0 local:1; qm start 104; has_drive scsi0
+    fails 'hotplug problem' qm set 104 --delete scsi0
+    main 'scsi0: .*'; section PENDING 'delete: scsi0'; not uses disk-0; not has_drive scsi0; has_drive virtio0
+    qm set 104 --revert scsi0; not grep PENDING $conf; not has_drive scsi0; qm stop 104"#;
+
+const SIZES: &str = r"echo 'lvm: san' > /etc/pve/storage.cfg; mkdir -p /mnt/pve/san/images; cd /mnt/pve/san/images
+    echo 1K | tee vm-105-disk-0 > vm-105-disk-1.qcow2; touch vm-105-disk-2.qcow2; pvesm list san > /run/list
+    grep 'disk-0 raw images 1024 105' /run/list; grep 'disk-1.qcow2 qcow2 images ~1024 105' /run/list
+    grep 'disk-2.qcow2 qcow2 images - 105' /run/list";
+
 const CONTAINERS: &str = r"conf=/etc/pve/local/lxc/200.conf
     pct create 200 --unprivileged 1; printf 'lxc.cap.drop: a\nlxc.cap.drop: b\n' >> $conf; pct start 200
     pct set 200 --memory 64 --mp0 local:1,mp=/srv --features nesting=1
@@ -78,14 +91,17 @@ fn guests_have_volumes_pending_changes_and_tasks() -> Result<()> {
     let lab = Lab::up(options, &mut |_| ())?;
     form(&lab, &PAIR, &plain(2, |n| format!("10.50.0.{n}"), ""))?;
     let n1 = lab.host("n1")?;
-    for script in [PENDING_CHANGES, VOLUMES, TASKS, CONTAINERS] {
+    for script in [PENDING_CHANGES, VOLUMES, TASKS, FAILED_UNPLUG, SIZES, CONTAINERS] {
         n1.sh(&format!("{HELPERS}\n{script}")).context("the last traced command has failed")?;
     }
+    excuse_kills(lab.state(), &n1)?;
 
     n1.sh("printf 'vm: 100\\n\\tstate stopped\\n' > /etc/pve/ha/resources.cfg; qm start 100")?;
     n1.sh("grep 'state started' /etc/pve/ha/resources.cfg")?;
     wait_for(&lab, "n1", "qm status 100 | grep running")?;
     judge(&lab, &PAIR)?;
     n1.sh("qm stop 100; grep 'state stopped' /etc/pve/ha/resources.cfg")?;
-    wait_for(&lab, "n1", "qm status 100 | grep stopped")
+    wait_for(&lab, "n1", "qm status 100 | grep stopped")?;
+    n1.sh("qm set 100 --onboot 1; pvesh --nooutput create /nodes/localhost/startall --vms 100")?;
+    n1.sh("grep 'state started' /etc/pve/ha/resources.cfg").map(drop)
 }

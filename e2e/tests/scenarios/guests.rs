@@ -4,11 +4,12 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use pvecm_e2e::judge::remember_guests;
+use pvecm_e2e::judge::{excuse_kills, remember_guests};
 use pvecm_e2e::{Host, Lab, wait_until};
 use serde_json::{Value, json};
 
 use crate::approval::plugin;
+use crate::server::refuses;
 use crate::support::{CLUSTER, HOSTS, assert_no_alarm, faults, formed, judge, wait_for};
 
 /// A guest's problem is listed only after it has outlasted a migration's last steps.
@@ -121,6 +122,53 @@ fn a_restore_takes_back_settings_and_leaves_the_volumes() -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
+fn a_restore_after_a_failed_unplug_claims_no_disk_that_the_process_lacks() -> Result<()> {
+    let lab = formed("guests-unplug")?;
+    let n2 = lab.host("n2")?;
+    let has_disk = || n2.sh("qm status 101 --verbose").map(|status| status.contains("\tscsi1:"));
+    // A guest with this name does not answer, so it keeps the controller of a disk that QEMU has dropped.
+    n2.sh("echo 'name: noacpi' > /etc/pve/local/qemu-server/101.conf
+           qm set 101 --memory 32 --scsihw virtio-scsi-pci --boot order=virtio0 \
+               --virtio0 local:0.01 --scsi1 local:0.01
+           qm start 101")?;
+    wait_for(&lab, "n2", "pvecm-agent files show 101 | grep scsi1")?;
+    ensure!(has_disk()?, "the guest has started without scsi1");
+    refuses(&n2, "qm set 101 --delete scsi1", "hotplug problem")?;
+    wait_for(&lab, "n2", "pvecm-agent files show 101 | grep 'delete: scsi1'")?;
+
+    let printed = try_restore(&n2, "101")?;
+    let lists_disk = |heading: &str| {
+        printed.lines().any(|line| line.trim().starts_with(heading) && line.contains("scsi1"))
+    };
+    ensure!(!has_disk()?, "the process has the disk again");
+    ensure!(
+        !lists_disk("In effect now") && lists_disk("Not confirmed by its process"),
+        "{printed}"
+    );
+    n2.sh("qm stop 101; qm start 101")?;
+    ensure!(has_disk()?, "a start has not brought the disk back");
+    judge(&lab, &HOSTS)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_restore_leaves_a_container_its_dhcp_client() -> Result<()> {
+    let lab = formed("guests-dhcp")?;
+    let n2 = lab.host("n2")?;
+    let interface = "name=eth0,bridge=vmbr0,host-managed=1,hwaddr=BC:24:11:00:03:01";
+    n2.sh(&format!("pct create 301 --net0 {interface},ip=dhcp; pct start 301"))?;
+    recorded_moment(&lab, "301")?;
+    n2.sh(&format!("pct set 301 --net0 {interface},ip=192.0.2.9/24"))?;
+    wait_for(&lab, "n2", "pvecm-agent files show 301 | grep 192.0.2.9")?;
+
+    try_restore(&n2, "301")?;
+    wait_for(&lab, "n2", "! systemctl list-units --no-legend 'run-*.service' | grep pct")?;
+    n2.sh("grep -x sleep /proc/$(cat /var/lib/lxc/301/hook/dhclient4-eth0.pid)/comm")?;
+    judge(&lab, &HOSTS)
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_guest_that_runs_twice_is_reported_and_a_long_migration_is_not() -> Result<()> {
     let lab = formed("guests-twice")?;
     let n1 = lab.host("n1")?;
@@ -136,6 +184,7 @@ fn a_guest_that_runs_twice_is_reported_and_a_long_migration_is_not() -> Result<(
     let twice = wait_for_problem(&lab, "GuestRunsTwice")?;
     ensure!(twice.to_string().contains("shut guest 101 down on n2"), "{twice}");
     n2.sh("systemctl stop guest-101")?;
+    excuse_kills(lab.state(), &n2)?;
     wait_for_no_problem(&lab)
 }
 

@@ -4,11 +4,12 @@ use std::env;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use pvecm_e2e::judge::remember_guests;
-use pvecm_e2e::{Lab, Level, Options};
+use pvecm_e2e::judge::{excuse_kills, remember_guests};
+use pvecm_e2e::{Lab, Level, Options, ha};
 
 use crate::adoption::{form, plain};
-use crate::support::{formed, judge, wait_for};
+use crate::ha_standin::{self, shut_down_for_reboot};
+use crate::support::{HOSTS, formed, judge, wait_for};
 
 const PAIR: [&str; 2] = ["n1", "n2"];
 
@@ -46,6 +47,42 @@ fn each_broken_function_is_a_finding() -> Result<()> {
         ensure!(is_found, "expected `{trial}` with `{cause}`, but {findings}");
     }
     Ok(())
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_killed_guest_is_a_finding_and_a_shutdown_or_a_crash_is_none() -> Result<()> {
+    let lab = ha_standin::cluster("judge-kill")?;
+    let n2 = lab.host("n2")?;
+    let both_run = "qm status 100 | grep running && qm status 101 | grep running";
+    ha::add_guest(&n2, 100)?;
+    n2.sh("echo 'onboot: 1' > /etc/pve/local/qemu-server/101.conf; qm start 101")?;
+    wait_for(&lab, "n2", both_run)?;
+    shut_down_for_reboot(&n2)?;
+    n2.boot()?;
+    wait_for(&lab, "n2", both_run)?;
+    let n3 = lab.host("n3")?;
+    n3.sh(
+        "echo 'cores: 1' > /etc/pve/local/qemu-server/102.conf; qm start 102; journalctl --sync",
+    )?;
+    n3.crash()?;
+    n3.boot()?;
+    judge(&lab, &HOSTS)?;
+
+    n3.sh("qm start 102; kill -KILL $(cat /run/qemu-server/102.pid)")?;
+    n2.sh("ha-manager crm-command disarm-ha freeze")?;
+    wait_for(&lab, "n2", "grep disarmed /etc/pve/ha/manager_status")?;
+    shut_down_for_reboot(&n2)?;
+    n2.boot()?;
+    wait_for(&lab, "n2", "ha-manager crm-command arm-ha")?;
+    wait_for(&lab, "n2", both_run)?;
+    let findings = judge(&lab, &HOSTS).err().context("the judge finds nothing")?.to_string();
+    for finding in ["on n2: ", "guest 100 was killed", "on n3: ", "guest 102 was killed"] {
+        ensure!(findings.contains(finding), "expected `{finding}`, but {findings}");
+    }
+    ensure!(findings.matches("was killed").count() == 2, "{findings}");
+    [n2, n3].iter().try_for_each(|host| excuse_kills(lab.state(), host))?;
+    judge(&lab, &HOSTS)
 }
 
 /// The verdict fails a whole test, so this one runs itself in another process.

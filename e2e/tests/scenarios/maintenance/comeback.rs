@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use pvecm_e2e::hosts::Layout;
+use pvecm_e2e::judge::excuse_kills;
 use pvecm_e2e::{Lab, Options, ha};
 use serde_json::{Value, json};
 
@@ -52,6 +53,8 @@ fn the_last_node_is_awaited_with_its_guest_and_its_osd(lab: &Lab) -> Result<()> 
         wait_for_maintenance(lab, "missing", &json!(["103", "osd.2"]))
     })?;
     ensure!(rebooted == ["n3"], "{rebooted:?}");
+    // Its lock has kept guest 103 from starting, and from being shut down before that.
+    excuse_kills(lab.state(), &n3)?;
     kill_plugin(lab)?;
     n3.sh("test -e ceph/noout")?;
     let named = ["guest 103 does not run, and Ceph's osd.2 is not up", "--without 103,osd.2"];
