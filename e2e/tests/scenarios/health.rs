@@ -11,6 +11,7 @@ mod guests;
 mod idle;
 mod last_boot;
 mod notifications;
+mod recovery;
 mod rows;
 mod screens;
 mod verdict;

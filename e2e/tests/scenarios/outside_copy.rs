@@ -55,6 +55,10 @@ fn typed_from_paper(sheet: &str) -> String {
 
 /// Runs a command of the guide on a terminal, and says yes to every question.
 fn types(host: &Host<'_>, line: &str) -> Result<()> {
+    output_of_typing(host, line).map(drop)
+}
+
+fn output_of_typing(host: &Host<'_>, line: &str) -> Result<String> {
     ensure!(GUIDE.contains(line), "the guide lacks `{line}`");
     let script = format!("{line}; echo exit code $?");
     let terminal = ["timeout", "400", "script", "--quiet", "--command", &script, "/dev/null"];
@@ -62,7 +66,7 @@ fn types(host: &Host<'_>, line: &str) -> Result<()> {
         command::run_with_input(host.command(&terminal)?.env("NO_COLOR", "1"), &b"y\n".repeat(12))?;
     println!("$ {line}\n{}", output.trim_start_matches("y\r\n"));
     ensure!(output.contains("exit code 0"), "`{line}` has failed");
-    Ok(())
+    Ok(output)
 }
 
 /// All that the administrator has after the loss.

@@ -5,8 +5,8 @@ use pvecm_e2e::hosts::interfaces::Layout;
 use pvecm_e2e::{Host, Lab, Level, Options, agents, binaries};
 
 use super::{
-    COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, Saved, furnish, return_disks,
-    typed_from_paper, types,
+    COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, Saved, furnish,
+    output_of_typing, return_disks, typed_from_paper, types,
 };
 use crate::server::refuses;
 use crate::support::wait_for;
@@ -17,6 +17,10 @@ const HANG: &str = "mkdir -p /run/nas/pvecm-copies/$(cat directory)
     mount --bind /run/nas /mnt/pve/nas";
 const ANSWER: &str = "pipe=$(echo /run/nas/*/*/*.tar); exec 3<> $pipe; rm $pipe";
 const JOB: &str = r"printf 'vzdump: often\n\tschedule */1\n\tall 1\n\tstorage local\n\tprune-backups keep-last=2\n' > /etc/pve/jobs.cfg";
+const CLUSTER_ID: &str = "grep -xE '[a-z2-7]{20}' /etc/pve/cluster-id";
+/// HA keeps this guest stopped, although it has `onboot`.
+const KEPT_STOPPED: &str =
+    "echo 'onboot: 1' > /etc/pve/local/qemu-server/103.conf; ha-manager add vm:103 --state stopped";
 const BACKUPS: &str = "ls /var/lib/vz/dump";
 
 fn furnished(options: Options) -> Result<Lab> {
@@ -34,6 +38,8 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     refuses(&n1, ENABLE, "/mnt/pve/nas is not mounted")?;
     n1.sh(MOUNT)?;
     n1.sh(&format!("systemctl stop pvescheduler; qm create 101 --onboot 1; {JOB}"))?;
+    n1.sh(KEPT_STOPPED)?;
+    let old_id = n1.sh(CLUSTER_ID)?;
     // The manual of version 0.2.0 had this form, whose second run empties the file.
     n1.sh(&format!(
         "{ENABLE} > sheet.txt; {ENABLE} > sheet.txt; cmp sheet.txt pvecm-sheet-*.txt
@@ -45,7 +51,7 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     let files = n1.sh(FILES)?;
     saved.put(&n1)?;
     types(&n1, "pvecmctl copy verify /mnt/pve/nas --sheet sheet.txt")?;
-    refuses(&n1, &format!("{RESTORE} --yes"), "n1 has guests (100, 101)")?;
+    refuses(&n1, &format!("{RESTORE} --yes"), "n1 has guests (100, 101, 103)")?;
 
     n1.crash()?;
     lab.wipe("n1")?;
@@ -55,7 +61,7 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     n1.sh("mkdir -p /var/lib/vz/dump; cd /var/lib/vz/dump
            touch vzdump-qemu-100-2020_01_01.vma vzdump-qemu-100-2020_01_02.vma")?;
     let backups = n1.sh(BACKUPS)?;
-    types(&n1, RESTORE)?;
+    restores_all_but_the_cluster_id(&n1, &old_id)?;
     ensure!(n1.sh(FILES)? == files, "the files differ from\n{files}");
     waits_after_a_boot(&lab, &n1)?;
     n1.sh(&format!("mkdir -p /mnt/pve/nas; {MOUNT}"))?;
@@ -80,9 +86,21 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     wait_for(&lab, "n1", &format!("qm status 101 | grep running && ! {BACKUPS} | grep 2020"))?;
     wait_for(&lab, "n1", "pvecmctl copy verify /mnt/pve/nas/pvecm-copies/* --sheet sheet.txt")?;
     wait_for(&lab, "n1", "pvecmctl doctor")?;
+    n1.sh("grep 'state stopped' /etc/pve/ha/resources.cfg; qm status 103 | grep stopped")?;
     n1.sh("systemctl show -p ExecStop pvecm-agent-held-guests | grep stopall
            systemctl is-active pvecm-agent-held-guests")
         .map(drop)
+}
+
+/// Only pmxcfs writes that file, so the new installation keeps its own ID.
+fn restores_all_but_the_cluster_id(host: &Host<'_>, old_id: &str) -> Result<()> {
+    let printed = output_of_typing(host, RESTORE)?;
+    let new_id = host.sh(CLUSTER_ID)?;
+    ensure!(new_id != old_id, "the new installation has the old ID");
+    for id in [old_id.trim(), new_id.trim()] {
+        ensure!(printed.contains(id), "the output does not name the ID {id}");
+    }
+    refuses(host, "pvecmctl files restore /etc/pve/cluster-id --yes", "pmxcfs")
 }
 
 /// An upgrade of pve-manager restarts pvescheduler, and waits for that.
