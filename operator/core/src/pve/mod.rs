@@ -11,8 +11,10 @@ pub mod ha;
 #[doc(hidden)]
 pub mod history;
 pub mod inventory;
+pub mod latin1;
 pub mod node_settings;
 #[doc(hidden)]
 pub mod outside_copy;
 pub mod references;
+pub(crate) mod schema;
 pub(crate) mod sections;

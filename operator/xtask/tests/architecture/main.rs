@@ -55,8 +55,18 @@ const COMPONENTS: &[&[&str]] = &[
 const USE_ADAPTERS: &[&str] = &["api", "commands"];
 
 /// The crates that the core may use. None of them does I/O, reads a clock or draws random numbers.
-const PURE_CRATES: &[&str] =
-    &["compact_str", "ipnet", "memchr", "regex-lite", "serde", "serde_json", "sha2", "thiserror"];
+const PURE_CRATES: &[&str] = &[
+    "compact_str",
+    "ipnet",
+    "memchr",
+    "percent-encoding",
+    "regex-lite",
+    "serde",
+    "serde_json",
+    "sha2",
+    "shlex",
+    "thiserror",
+];
 
 /// The parts of `std` that reach outside the process or differ from run to run. A `HashMap` seeds
 /// its order randomly.
