@@ -8,6 +8,7 @@ use anyhow::{Context as _, Result};
 use pvecm_core::conf::Config;
 use pvecm_core::ids::Digest;
 use pvecm_core::pve::history::paths::{configured_guest, node_of};
+use pvecm_core::pve::latin1;
 use pvecm_core::pve::outside_copy::old_machines::OldMachine;
 use pvecm_core::pve::outside_copy::restore::is_copied;
 use pvecm_crds::outside_copy::OutsideCopy;
@@ -74,9 +75,9 @@ impl Contents {
         self.file(&format!("{PVE}{path}"))
     }
 
-    /// A file of /etc/pve. A missing one is empty.
+    /// A file of /etc/pve. A missing one is empty. Each byte is one character, so that an edit keeps them.
     pub fn pve_text(&self, path: &str) -> String {
-        String::from_utf8_lossy(self.pve_file(path).unwrap_or_default()).into_owned()
+        latin1::decode(self.pve_file(path).unwrap_or_default())
     }
 
     /// The guests' IDs, each with the path of its configuration.

@@ -10,6 +10,8 @@ mod restore;
 mod share;
 mod source;
 #[cfg(test)]
+mod stored_tests;
+#[cfg(test)]
 mod tests;
 mod write;
 
@@ -113,6 +115,9 @@ fn restore(host: &Host, source: &Source, is_agreed: bool) -> Result<()> {
     write_files(host, &manifest.cluster, &copy)
         .context("the restore is unfinished; run the command again")?;
     println!("/etc/pve is restored. Its history has the files that were replaced.");
+    if let Some(note) = restore::change_of_id(&Contents::of_database(host)?, &copy) {
+        println!("{note}");
+    }
     print_next_steps(&copy)
 }
 

@@ -9,6 +9,8 @@ use anyhow::{Context as _, Result, bail, ensure};
 use pvecm_core::node::root_keys::Revocation;
 use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::guest_import::listed;
+use pvecm_core::pve::history::paths::CLUSTER_ID;
+use pvecm_core::pve::latin1;
 use pvecm_core::pve::outside_copy::hold::{GUESTS_HELD, RESOURCES};
 use pvecm_core::pve::outside_copy::old_machines::{OLD_MACHINES, OldMachine};
 use pvecm_core::pve::outside_copy::restore::{AUTHORIZED_KEYS, is_restored_as_is, merge_storages};
@@ -85,7 +87,8 @@ pub fn check_old_members(host: &Host, cluster: &str, copy: &Contents) -> Result<
 /// Writes /etc/pve. The guests are held first, so none starts after an interruption.
 pub fn write_cluster_files(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
     let present = Contents::of_database(host)?;
-    let write = |path, text: String| host.history.write_path(path, &Content::File(text.into()));
+    let write =
+        |path, text: String| host.history.write_path(path, &Content::File(latin1::encode(&text)));
     write_all(host, hold_in(copy.below(PVE))?.begin()?)?;
     for (path, content) in copy.below(PVE).filter(|(path, _)| is_restored_as_is(path)) {
         if present.0.get(&format!("{PVE}{path}")) != Some(content) {
@@ -127,6 +130,18 @@ pub fn keep_for_rebuild(copy: &Contents, directory: &Path) -> Result<()> {
         replace_file(&path, bytes, 0o600)?;
     }
     Ok(())
+}
+
+/// Says what becomes of the ID of the copied cluster, if it had one.
+pub fn change_of_id(installed: &Contents, copy: &Contents) -> Option<String> {
+    let [new, old] = [installed, copy].map(|files| files.pve_text(CLUSTER_ID).trim().to_owned());
+    let now = if new.is_empty() { "none".to_owned() } else { format!("the ID {new}") };
+    (!old.is_empty() && old != new).then(|| {
+        format!(
+            "The cluster had the ID {old}, and now has {now}, because only pmxcfs can write one. \
+             Backup software that uses the ID sees a new cluster."
+        )
+    })
 }
 
 /// One sentence for each guest that was copied with a lock.

@@ -34,7 +34,7 @@ fn put(host: &Host, path: &str, text: &str) {
     host.history.write_path(path, &Content::File(text.into())).unwrap();
 }
 
-fn installed() -> FakeHost {
+pub(super) fn installed() -> FakeHost {
     let fake = FakeHost::fresh();
     put(&fake.host(), "priv/authorized_keys", "ssh-rsa AAAAnew root@n1\n");
     fake
@@ -213,6 +213,50 @@ fn a_restore_holds_the_guests_and_can_be_repeated_until_one_is_edited() {
         .run(&host, &mut Vec::new())
         .unwrap();
     assert_eq!([HA_RESOURCES, GUESTS_HELD].map(text), ["vm: 100\n", ""]);
+}
+
+#[test]
+fn the_new_installation_keeps_the_id_that_its_pmxcfs_has_written() {
+    let site = Site::new();
+    put(&site.host, "cluster-id", "oldoldoldoldoldoldol\n");
+    let host = installed().host();
+    put(&host, "cluster-id", "newnewnewnewnewnewne\n");
+    let copy = site.copy();
+    write_cluster_files(&host, "n1", &copy).unwrap();
+    let restored = Contents::of_database(&host).unwrap();
+    assert_eq!(restored.pve_text("cluster-id"), "newnewnewnewnewnewne\n");
+    let note = restore::change_of_id(&restored, &copy).unwrap();
+    assert!(note.contains("had the ID oldold") && note.contains("now has the ID newnew"), "{note}");
+    assert_eq!(restore::change_of_id(&restored, &Site::new().copy()), None);
+}
+
+#[test]
+fn a_restore_and_a_release_keep_every_byte_of_the_files_that_they_edit() {
+    // Latin-1, and UTF-8 whose last byte is a space in Latin-1.
+    let files: [(&str, &[u8]); 4] = [
+        ("storage.cfg", b"# B\xfcro\ndir: local\n\tnew-key \xe4\n"),
+        (
+            "jobs.cfg",
+            b"# M\xe4rz\nvzdump: a\n\tcomment \xfc\n\nnew-type: b\n\tcomment voil\xc3\xa0\n",
+        ),
+        ("vzdump.cron", b"0 2 * * * root vzdump 100 # \xe4\n"),
+        ("priv/authorized_keys", b"ssh-rsa AAAAnew root@n1\nssh-rsa AAAAme j\xf6rg@desk\n"),
+    ];
+    let site = Site::new();
+    for (path, bytes) in files {
+        site.host.history.write_path(path, &Content::File(bytes.to_vec())).unwrap();
+    }
+    let host = installed().host();
+    put(&host, "priv/authorized_keys", "");
+    let copy = site.copy();
+    write_cluster_files(&host, "n1", &copy).unwrap();
+    let release = ReleaseGuests { yes: true, anyway: vec![100], dry_run: false };
+    release.run(&host, &mut Vec::new()).unwrap();
+    let restored = Contents::of_database(&host).unwrap();
+    for (path, bytes) in &files[..3] {
+        assert_eq!(restored.pve_file(path), Some(*bytes), "{path}");
+    }
+    assert!(restored.pve_file(files[3].0).unwrap().ends_with(b"j\xf6rg@desk\n"));
 }
 
 #[test]

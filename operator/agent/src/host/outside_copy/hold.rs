@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 
-use pvecm_core::pve::outside_copy::hold::{Hold, Write};
+use pvecm_core::pve::latin1;
+use pvecm_core::pve::outside_copy::hold::{Hold, Write, is_held_file};
 use pvecm_core::pve::outside_copy::inventory::{HoldReport, Listing, NodeVolumes};
 
 use super::database::read_database;
@@ -15,7 +16,12 @@ pub(crate) fn hold_in<'a>(files: impl Iterator<Item = (&'a str, &'a Content)>) -
     let mut texts = BTreeMap::new();
     for (path, content) in files.filter(|(path, _)| Hold::reads(path)) {
         if let Content::File(bytes) = content {
-            texts.insert(path.to_owned(), String::from_utf8_lossy(bytes).into_owned());
+            let text = if is_held_file(path) {
+                latin1::decode(bytes)
+            } else {
+                String::from_utf8_lossy(bytes).into_owned()
+            };
+            texts.insert(path.to_owned(), text);
         }
     }
     Hold::new(texts).map_err(|_| {
@@ -31,7 +37,11 @@ pub(crate) fn read_hold(host: &Host) -> io::Result<Hold> {
 
 pub(crate) fn write_all(host: &Host, writes: Vec<Write>) -> io::Result<()> {
     for (path, text) in writes {
-        let content = text.map_or(Content::Absent, |text| Content::File(text.into()));
+        let content = match text {
+            Some(text) if is_held_file(path) => Content::File(latin1::encode(&text)),
+            Some(json) => Content::File(json.into()),
+            None => Content::Absent,
+        };
         match host.history.write_path(path, &content) {
             Err(error) if error.kind() == io::ErrorKind::NotFound && content == Content::Absent => {
             }

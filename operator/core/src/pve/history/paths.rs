@@ -7,6 +7,10 @@ use std::fmt;
 #[doc(hidden)]
 pub const USED_GUEST_IDS: &str = "virtual-guest/used-guest-ids";
 
+/// The ID by which backup software tells installations apart. Only pmxcfs can write it
+/// (facts/pve.md 8.3).
+pub const CLUSTER_ID: &str = "cluster-id";
+
 /// What the administrator restores as a whole.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Item {
@@ -78,6 +82,9 @@ pub fn cluster_lock(path: &str) -> Option<String> {
         ["nodes", ..] => None,
         ["sdn", "firewall", name] => Some(format!("firewall-vnet-{}", name.strip_suffix(".fw")?)),
         [domain @ ("ha" | "sdn"), _, ..] => Some(format!("domain-{domain}")),
+        ["pve-root-ca.pem"] | ["priv", "pve-root-ca.key" | "pve-root-ca.srl"] => {
+            Some("domain-pve-root-ca".to_owned())
+        }
         ["authkey.pub" | "authkey.pub.old"] | ["priv", "authkey.key"] => Some("authkey".to_owned()),
         _other => {
             let extension = path.rsplit_once('.').map(|(_, extension)| extension);
@@ -116,12 +123,12 @@ pub(crate) fn is_temporary(path: &str) -> bool {
 
 /// Whether it is a problem if a merge undoes a write to this file. The operator keeps corosync.conf
 /// as declared, and Proxmox VE replaces the key of its tickets every day. A lost list of used guest IDs
-/// would replace the other side's, which is as valuable.
+/// would replace the other side's, which is as valuable. The cluster's ID cannot be restored.
 #[must_use]
 pub fn is_missed_when_lost(path: &str) -> bool {
     const RENEWED: [&str; 4] =
         ["corosync.conf", "authkey.pub", "authkey.pub.old", "priv/authkey.key"];
-    is_recorded(path) && !RENEWED.contains(&path) && path != USED_GUEST_IDS
+    is_recorded(path) && !RENEWED.contains(&path) && ![USED_GUEST_IDS, CLUSTER_ID].contains(&path)
 }
 
 #[cfg(test)]
@@ -149,7 +156,9 @@ mod tests {
             ("sdn/vnets.cfg", Some("domain-sdn")),
             ("nodes/n1/qemu-server/100.conf", None),
             (USED_GUEST_IDS, Some("file-virtual-guest_used-guest-ids")),
-            ("pve-root-ca.pem", None),
+            ("pve-root-ca.pem", Some("domain-pve-root-ca")),
+            ("priv/pve-root-ca.key", Some("domain-pve-root-ca")),
+            ("pve-www.key", None),
         ] {
             assert_eq!(cluster_lock(path).as_deref(), lock, "{path}");
         }
@@ -162,7 +171,7 @@ mod tests {
         assert_eq!(left_out.split(' ').find(|path| is_recorded(path)), None);
         let kept = ["priv/lock", "priv/shadow.cfg", "ha/resources.cfg", "corosync.conf"];
         assert!(kept.into_iter().all(is_recorded));
-        assert!(!is_missed_when_lost("corosync.conf"));
+        assert!(!is_missed_when_lost("corosync.conf") && !is_missed_when_lost(CLUSTER_ID));
         assert!(is_recorded(USED_GUEST_IDS) && !is_missed_when_lost(USED_GUEST_IDS));
     }
 }

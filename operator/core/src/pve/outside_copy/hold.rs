@@ -10,6 +10,7 @@ use crate::pve::guest_config::GuestConfig;
 use crate::pve::history::effects::effects;
 use crate::pve::history::guest::is_same_guest;
 use crate::pve::history::paths::{configured_guest, node_of};
+use crate::pve::schema;
 use crate::pve::sections::{Section, sections};
 
 /// While this file exists, pve-guests is skipped; its drop-in names the file too. It has the HA resources.
@@ -34,6 +35,13 @@ const REPLICATION: HeldFile =
     HeldFile { path: "replication.cfg", held: "pvecm-held-replication.cfg" };
 /// In the order in which a release writes them.
 pub const HELD_FILES: [HeldFile; 5] = [GROUPS, RESOURCES, JOBS, CRON, REPLICATION];
+
+/// Whether a path is one of those files, under either name. They are written back, so a [`Hold`] has
+/// their texts in [`latin1`](crate::pve::latin1).
+#[must_use]
+pub fn is_held_file(path: &str) -> bool {
+    HELD_FILES.iter().any(|file| file.path == path || file.held == path)
+}
 
 /// The guests at the time of the restore.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,7 +94,7 @@ impl Hold {
     pub fn reads(path: &str) -> bool {
         configured_guest(path).is_some()
             || [STORAGES, HELD_GUESTS].contains(&path)
-            || HELD_FILES.iter().any(|file| file.path == path || file.held == path)
+            || is_held_file(path)
     }
 
     /// Fails if the list of the held guests is damaged.
@@ -126,11 +134,22 @@ impl Hold {
         self.held_guests().map(|guest| guest.id).collect()
     }
 
-    /// The guests of a node that may start.
+    /// The released guests of a node that HA does not manage. A start of one of HA's guests would
+    /// change its requested state.
     #[must_use]
     pub fn released_on(&self, node: &str) -> BTreeSet<u32> {
         let is_released = |id: &u32| !self.is_active() || self.guests.released.contains(id);
-        self.guests().filter(|it| it.node == node).map(|it| it.id).filter(is_released).collect()
+        let released =
+            self.guests().filter(|it| it.node == node).map(|it| it.id).filter(is_released);
+        &released.collect() - &self.guests_of_ha()
+    }
+
+    /// The guests that HA manages, or will manage after their release.
+    pub(super) fn guests_of_ha(&self) -> BTreeSet<u32> {
+        let resources =
+            sections(self.text(RESOURCES.path)).chain(sections(self.text(RESOURCES.held)));
+        let managed = resources.filter(|it| it.value("state") != Some("ignored"));
+        managed.filter_map(|it| guest_of(&it)).collect()
     }
 
     /// Whether the ID has passed to another guest since the restore.
@@ -216,6 +235,7 @@ impl Hold {
         let mut merged = self.text(file.path).to_owned();
         let mut remainder = String::new();
         let present: Vec<Section<'_>> = sections(self.text(file.path)).collect();
+        let earlier_remarks = remarks.len();
         for entry in sections(self.text(file.held)) {
             let id = free_id(&entry, &present, file);
             // An interrupted release has written it already.
@@ -227,7 +247,7 @@ impl Hold {
             let concerns = |guest: &&Guest<'_>| match file {
                 JOBS => backs_up(&entry, guest),
                 GROUPS => self.group_of(guest.id) == Some(entry.name),
-                _ => own == Some(guest.id),
+                _ => own.is_none_or(|id| id == guest.id),
             };
             if let Some(guest) = staying.iter().find(concerns) {
                 remarks.push(format!("{name} stays held with guest {}", guest.id));
@@ -242,6 +262,10 @@ impl Hold {
                 }
                 append(&mut merged, &entry, &id);
             }
+        }
+        // A file that returns as a whole keeps its comments and its layout.
+        if self.text(file.path).is_empty() && remarks.len() == earlier_remarks {
+            self.text(file.held).clone_into(&mut merged);
         }
         (merged, remainder)
     }
@@ -262,7 +286,7 @@ impl Hold {
         }
         let mut merged = present.to_owned();
         for job in held.lines().filter(is_job).filter(|job| !present.contains(job)) {
-            merged = format!("{}\n{job}\n", merged.trim_end());
+            merged = format!("{}\n{job}\n", merged.trim_ascii_end());
         }
         (merged, String::new())
     }
@@ -289,8 +313,11 @@ fn guest_of(entry: &Section<'_>) -> Option<u32> {
     entry.name.split('-').next()?.parse().ok()
 }
 
-/// A job for a pool counts for every guest.
+/// A job for a pool counts for every guest. So does a job that may choose its guests in an unknown way.
 fn backs_up(job: &Section<'_>, guest: &Guest<'_>) -> bool {
+    if schema::JOBS.unknown_in(job).is_some() {
+        return true;
+    }
     let lists = |key| {
         let ids = job.value(key)?.split(|c: char| !c.is_ascii_digit());
         Some(ids.filter_map(|id| id.parse().ok()).any(|id: u32| id == guest.id))
@@ -302,7 +329,7 @@ fn backs_up(job: &Section<'_>, guest: &Guest<'_>) -> bool {
 
 /// Proxmox VE ends a section only at an empty line.
 fn append(text: &mut String, entry: &Section<'_>, id: &str) {
-    text.truncate(text.trim_end().len());
+    text.truncate(text.trim_ascii_end().len());
     if !text.is_empty() {
         text.push_str("\n\n");
     }

@@ -6,15 +6,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::hold::{Guest, Hold};
 use super::storage::STORAGES;
 use crate::pve::guest_import::listed;
+use crate::pve::history::guest::keys;
+use crate::pve::schema::{Unknown, is_among};
 use crate::pve::sections::sections;
 
 /// Storages round a volume up, LVM by as much as one extent.
 const SIZE_TOLERANCE: u64 = 64 << 20;
 
-/// The size of each volume of a storage, or why it cannot be listed.
+/// The first line of `pvesm list`.
+const COLUMNS: [&str; 5] = ["Volid", "Format", "Type", "Size", "VMID"];
+/// The types of content that no start of a guest needs.
+const OTHER_CONTENT: &str = "backup import none vztmpl";
+
+/// The volumes of a storage, each with its size if that is exact, or why it cannot be listed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Listing {
-    Volumes(BTreeMap<String, u64>),
+    Volumes(BTreeMap<String, Option<u64>>),
     Failed(String),
 }
 
@@ -25,16 +32,28 @@ impl Listing {
         let mut volumes = BTreeMap::new();
         for line in table.lines() {
             let columns: Vec<&str> = line.split_whitespace().collect();
-            // The name of an ISO image may have spaces, and only some volumes have a guest.
-            let numbers = columns.iter().rev().take_while(|it| it.parse::<u64>().is_ok()).count();
-            let size_at = columns.len() - numbers;
-            let size = columns.get(size_at).and_then(|size| size.parse().ok());
-            if let Some(size) = size.filter(|_| size_at >= 3) {
-                volumes.insert(columns[..size_at - 2].join(" "), size);
+            if columns.is_empty() || columns == COLUMNS {
+                continue;
             }
+            let Some((volume, size)) = listed_volume(&columns) else {
+                return Self::Failed("`pvesm list` has printed an unknown line".to_owned());
+            };
+            volumes.insert(volume, size);
         }
         Self::Volumes(volumes)
     }
+}
+
+/// The name of an ISO image may have spaces, and only some volumes have a guest. An estimated size
+/// begins with a tilde, and an unknown one is a dash.
+fn listed_volume(columns: &[&str]) -> Option<(String, Option<u64>)> {
+    let is_size = |it: &str| it == "-" || it.trim_start_matches('~').parse::<u64>().is_ok();
+    let (name, size) = match columns {
+        [name @ .., _format, _kind, size, guest] if is_size(size) && is_size(guest) => (name, size),
+        [name @ .., _format, _kind, size] if is_size(size) => (name, size),
+        _ => return None,
+    };
+    name.first()?.contains(':').then(|| (name.join(" "), size.parse().ok()))
 }
 
 /// The listings of one node, by storage.
@@ -89,13 +108,12 @@ impl Hold {
     /// The storages on which a node may have something that a guest needs.
     #[must_use]
     pub fn storages_of(&self, node: &str) -> BTreeSet<String> {
-        let for_guests = ["images", "rootdir", "snippets", "iso"];
         // Proxmox VE has `local` even if the file lacks it.
         let mut found = BTreeSet::from(["local".to_owned()]);
         for storage in sections(self.text(STORAGES)) {
             let content = storage.value("content").unwrap_or("images");
-            let is_relevant =
-                storage.kind != "pbs" && for_guests.iter().any(|it| content.contains(it));
+            let is_relevant = storage.kind != "pbs"
+                && content.split(',').any(|it| !is_among(it.trim(), OTHER_CONTENT));
             if is_relevant && storage.is_of(node) {
                 found.insert(storage.name.to_owned());
             } else {
@@ -136,9 +154,10 @@ impl Hold {
         inventory
     }
 
-    /// One sentence for each node with guests among `ids` that start at boot.
+    /// One sentence for each node with guests among `ids` that start at boot. HA starts its own.
     #[must_use]
     pub fn starts_at_boot(&self, ids: &BTreeSet<u32>) -> Vec<String> {
+        let ids = ids - &self.guests_of_ha();
         let mut by_node: BTreeMap<&str, Vec<u32>> = BTreeMap::new();
         for guest in self.guests().filter(|it| ids.contains(&it.id) && it.config.starts_at_boot()) {
             by_node.entry(guest.node).or_default().push(guest.id);
@@ -172,6 +191,12 @@ impl Hold {
         if self.is_replaced(guest) {
             found.push("it is another guest than the one that had this ID in the copy".to_owned());
         }
+        // The ID of a volume has a colon.
+        let mut settings = guest.config.settings();
+        if let Some((key, _)) = settings.find(|(key, it)| !keys::is_known(key) && it.contains(':'))
+        {
+            found.push(format!("it has {}, which may name a volume", Unknown::Key(key)));
+        }
         let node = guest.node;
         for (volume, size) in guest.config.needed_volumes() {
             let storage = storage_and_name(volume).0;
@@ -183,7 +208,7 @@ impl Hold {
                         |other: &String| storage_and_name(other) == storage_and_name(volume);
                     match present.iter().find(|(other, _)| is_it(other)) {
                         None => format!("{volume} is missing on {node}"),
-                        Some((_, bytes)) if has_other_size(size, *bytes) => format!(
+                        Some((_, Some(bytes))) if has_other_size(size, *bytes) => format!(
                             "{volume} has {} MiB instead of {}, so it was resized or is another guest's",
                             bytes >> 20,
                             size.unwrap_or_default()

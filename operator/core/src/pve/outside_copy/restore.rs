@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::hold::{GUESTS_HELD, HELD_FILES};
 use super::old_machines::OLD_MACHINES;
 use super::storage::STORAGES;
-use crate::pve::history::paths::{is_recorded, node_of};
+use crate::pve::history::paths::{CLUSTER_ID, is_recorded, node_of};
 use crate::pve::sections::{Section, sections};
 
 /// The keys with which root may log in to every node.
@@ -34,13 +34,20 @@ pub fn is_copied(path: &str) -> bool {
 }
 
 /// Whether a restore writes this path unchanged. The others identify the old machines, would start
-/// corosync, a guest or a job, or are merged with those of the new installation.
+/// corosync, a guest or a job, belong to pmxcfs, or are merged with those of the new installation.
 #[must_use]
 pub fn is_restored_as_is(path: &str) -> bool {
     let of_machine = ["/ssh_known_hosts", "/pve-ssl.key", "/pve-ssl.pem"];
     let is_of_machine = node_of(path).is_some() && of_machine.iter().any(|it| path.ends_with(it));
-    let others =
-        ["corosync.conf", "priv/known_hosts", AUTHORIZED_KEYS, STORAGES, OLD_MACHINES, GUESTS_HELD];
+    let others = [
+        "corosync.conf",
+        "priv/known_hosts",
+        AUTHORIZED_KEYS,
+        STORAGES,
+        OLD_MACHINES,
+        GUESTS_HELD,
+        CLUSTER_ID,
+    ];
     !is_of_machine && !others.contains(&path) && HELD_FILES.iter().all(|file| file.path != path)
 }
 

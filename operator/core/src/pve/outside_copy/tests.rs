@@ -229,7 +229,7 @@ fn a_guest_that_lacks_something_stays_held_with_its_jobs_and_its_group() {
             assert!(said.contains(part), "{said}");
         }
         assert_eq!(restored.0["replication.cfg"], "local: 100-0\n\ttarget n2\n");
-        assert_eq!(restored.hold().released_on("n1"), [100].into());
+        assert_eq!(restored.hold().held_ids(), [101, 102].into());
         assert!(
             !restored.0.contains_key("ha/groups.cfg") && !restored.0.contains_key("vzdump.cron")
         );
@@ -292,4 +292,63 @@ fn an_entry_whose_id_was_taken_during_the_hold_is_not_lost_silently() {
         restored.0["jobs.cfg"],
         "vzdump: one\n\tvmid 108\n\nvzdump: one-restored\n\tschedule 02:00\n\tvmid 100\n\nvzdump: every\n\tall 1\n"
     );
+}
+
+#[test]
+fn a_volume_without_an_exact_size_is_found() {
+    for size in ["~1207959552", "-"] {
+        let inventory = Restored::new().inventory(&TABLE.replace("1073741824", size));
+        assert_eq!(inventory.sentences(), [""; 0], "{size}");
+    }
+}
+
+#[test]
+fn a_storage_is_listed_unless_its_content_is_known_to_be_of_no_guest() {
+    for (content, is_listed) in
+        [("vm-vol", true), ("ct-vol,backup", true), ("new-type", true), ("backup,vztmpl", false)]
+    {
+        let mut restored = Restored::new();
+        restored.0.insert("storage.cfg".to_owned(), format!("nfs: nas\n\tcontent {content}\n"));
+        assert_eq!(restored.hold().storages_of("n1").contains("nas"), is_listed, "{content}");
+    }
+}
+
+#[test]
+fn a_table_with_an_unknown_column_or_value_proves_nothing() {
+    for table in [TABLE.replace("VMID", "VMID Used"), TABLE.replace("1073741824", "1G")] {
+        let inventory = Restored::new().inventory(&table);
+        assert!(inventory.obstacles[&100].contains("has printed an unknown line"), "{inventory:?}");
+    }
+}
+
+#[test]
+fn an_unknown_key_keeps_a_guest_or_a_job_held() {
+    let mut restored = Restored::new();
+    restored.0.insert(COPIED[0].0.to_owned(), format!("{}nvme0: nas:vm-100-disk-3\n", COPIED[0].1));
+    let jobs =
+        "vzdump: a\n\tvmid 102\n\ttags web\n\nnew-type: b\n\nvzdump: c\n\tvmid 102\n\tall some\n";
+    restored.0.insert("pvecm-held-jobs.cfg".to_owned(), jobs.to_owned());
+    let inventory = restored.inventory(TABLE);
+    assert!(inventory.obstacles[&100].contains("the unknown key `nvme0`"), "{inventory:?}");
+    restored.release(&inventory.ready);
+    assert!(!restored.0.contains_key("jobs.cfg"));
+    restored.release(&[100].into());
+    assert_eq!(restored.0["jobs.cfg"], jobs);
+}
+
+#[test]
+fn a_guest_of_ha_is_not_started_for_its_onboot() {
+    for (resources, started) in [
+        ("vm: 100\n\tstate stopped\n", false),
+        ("vm: 100\n", false),
+        ("vm: 100\n\tstate ignored\n", true),
+        ("", true),
+    ] {
+        let mut restored = Restored::new();
+        restored.0.insert(GUESTS_HELD.to_owned(), resources.to_owned());
+        let ready = restored.inventory(TABLE).ready;
+        assert_eq!(restored.hold().starts_at_boot(&ready).len(), usize::from(started));
+        restored.release(&ready);
+        assert_eq!(restored.hold().released_on("n1").contains(&100), started, "{resources}");
+    }
 }
