@@ -2,7 +2,6 @@
 //! nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Read as _;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -12,6 +11,7 @@ use futures::future::BoxFuture;
 use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
 use pvecm_core::node::root_keys::{Revocation, RootKey, key_digest};
+use pvecm_core::pve::history::paths::CLUSTER_ID;
 use pvecm_core::pve::node_settings::SettingKind;
 use pvecm_core::pve::references::ReferenceKind;
 use serde_json::Value;
@@ -20,7 +20,7 @@ use super::archive::{append, entries, free_name};
 use super::boot_query::asks_only;
 use super::cluster_file::read_cluster_file;
 use super::guest_cleanup::archive_guest_settings;
-use super::lock_directory::take;
+use super::lock_directory::{take, with_path};
 use super::pmxcfs::RealPmxcfs;
 use super::vmlist::{self, guest_id};
 use crate::ports::{ConfLock, MovePermit, NodeFiles};
@@ -88,6 +88,10 @@ impl NodeFiles for RealPmxcfs {
         };
         let archive = self.root().join(ARCHIVE).join(format!("{node}-replaced"));
         archive_lines(self, "authorized_keys", &archive, becomes)
+    }
+
+    fn archive_ha(&self) -> io::Result<()> {
+        archive_ha(self.root())
     }
 
     fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()> {
@@ -203,59 +207,67 @@ fn archive_node(files: &RealPmxcfs, archive: &Path, node: &ArchivedNode<'_>) -> 
 const HA: [&str; 6] =
     ["resources.cfg", "rules.cfg", "groups.cfg", "manager_status", "crm_commands", "fence.cfg"];
 
-/// Archives the HA files and all other nodes' files on a host that becomes standalone. Its own
-/// directory is not touched.
+fn archive_ha(root: &Path) -> io::Result<()> {
+    let archive = root.join(ARCHIVE).join("ha");
+    for name in HA {
+        let path = root.join("ha").join(name);
+        if path.exists() {
+            fs::create_dir_all(&archive)?;
+            fs::rename(&path, free_name(&archive.join(name)))?;
+        }
+    }
+    // The cluster's HA locks would keep this host's own HA daemons waiting.
+    for lock in entries(&root.join("priv/lock"))? {
+        if lock.file_name().to_string_lossy().starts_with("ha_") {
+            fs::remove_dir(lock.path())?;
+        }
+    }
+    Ok(())
+}
+
+/// Archives all other nodes' files on a host that becomes standalone. Its own directory is not
+/// touched. A step that fails does not hold up the others, but is the error afterwards.
 fn archive_other_nodes(
     files: &RealPmxcfs,
     peers: &BTreeSet<NodeName>,
     keys: &[RootKey],
 ) -> io::Result<()> {
     let archive = files.root().join(ARCHIVE);
-    for name in HA {
-        let path = files.root().join("ha").join(name);
-        if path.exists() {
-            fs::create_dir_all(archive.join("ha"))?;
-            fs::rename(&path, free_name(&archive.join("ha").join(name)))?;
-        }
-    }
-    if peers.iter().any(|name| name.as_str() != files.hostname()) {
-        renew_cluster_id(files, &archive)?;
-    }
-    // The cluster's HA locks would keep this host's own HA daemons waiting.
-    for lock in entries(&files.root().join("priv/lock"))? {
-        if lock.file_name().to_string_lossy().starts_with("ha_") {
-            fs::remove_dir(lock.path())?;
-        }
-    }
+    let has_peers = peers.iter().any(|name| name.as_str() != files.hostname());
+    let mut result = drop_cluster_id(files.root(), &archive, has_peers);
     // A node that was removed as dead has no directory, only a key for its boot check.
     let options = asks_only();
     let becomes =
         |line: &str| if line.starts_with(&options) { LineAction::Remove } else { LineAction::Keep };
-    archive_lines(files, "authorized_keys", &archive, becomes)?;
+    result = result.and(archive_lines(files, "authorized_keys", &archive, becomes));
     let mut all = files.node_directories()?;
     all.extend(peers.iter().cloned());
     for name in all.iter().filter(|name| name.as_str() != files.hostname()) {
         let revocation = Revocation::of_peer(name.as_str(), &files.hostname(), keys);
         let node =
             ArchivedNode { name, guests: Guests::Archive, key: KeyAction::Remove, revocation };
-        archive_node(files, &archive.join(name.as_str()), &node)?;
+        let archived = archive_node(files, &archive.join(name.as_str()), &node);
+        let of_node = |error: io::Error| with_path(&node_directory(files.root(), name), &error);
+        result = result.and(archived.map_err(of_node));
     }
-    Ok(())
+    result
 }
 
-/// Two clusters must not have one ID, by which backup providers tell their guests apart. Before
-/// Proxmox VE 9.3 there is none (facts/pve.md 8.3).
-fn renew_cluster_id(files: &RealPmxcfs, archive: &Path) -> io::Result<()> {
-    const NAME: &str = "cluster-id";
-    const BASE32: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
-    let path = files.root().join(NAME);
-    let Some(shared) = read_cluster_file(&path)? else { return Ok(()) };
-    append(archive, NAME, &shared)?;
-    let mut random = [0; 20];
-    fs::File::open("/dev/urandom")?.read_exact(&mut random)?;
-    let mut id = random.map(|byte| BASE32[usize::from(byte) % BASE32.len()]).to_vec();
-    id.push(b'\n');
-    files.put(&path, &id)
+/// Two clusters must not have one ID, by which backup software tells their guests apart. pmxcfs lets
+/// the file go only in local mode, and creates another at its next start (facts/pve.md 8.3).
+fn drop_cluster_id(root: &Path, archive: &Path, has_peers: bool) -> io::Result<()> {
+    let path = root.join(CLUSTER_ID);
+    let Some(id) = read_cluster_file(&path)? else { return Ok(()) };
+    // An earlier attempt has archived the ID, and has failed to remove it.
+    let is_archived =
+        read_cluster_file(&archive.join(CLUSTER_ID))?.is_some_and(|all| all.ends_with(&id));
+    if !is_archived {
+        if !has_peers {
+            return Ok(());
+        }
+        append(archive, CLUSTER_ID, &id)?;
+    }
+    fs::remove_file(&path).map_err(|error| with_path(&path, &error))
 }
 
 /// What to do with one line of a file during archiving.
@@ -582,6 +594,7 @@ pub(super) mod tests {
             ("storage.cfg", "dir: local"),
         ]);
         let peers = ["n1", "n2", "n3"].map(|name| name.parse().unwrap()).into();
+        real.archive_ha().unwrap();
         real.archive_other_nodes(&peers, &[]).unwrap();
         let after = [
             ("nodes/n1/qemu-server/100.conf", "own"),
@@ -611,6 +624,7 @@ pub(super) mod tests {
         for lock in ["ha_manager_lock", "ha_agent_n2_lock", "file-storage_cfg"] {
             fs::create_dir_all(locks.join(lock)).unwrap();
         }
+        real.archive_ha().unwrap();
         real.archive_other_nodes(&BTreeSet::new(), &[]).unwrap();
         let left: Vec<_> = entries(&locks).unwrap().iter().map(fs::DirEntry::file_name).collect();
         let keys = fs::read_to_string(directory.path().join("priv/authorized_keys")).unwrap();
@@ -621,7 +635,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_separating_host_gets_its_own_cluster_id_unless_it_is_the_last_node() {
+    fn a_separating_host_leaves_a_new_cluster_id_to_pmxcfs_unless_it_is_the_last_node() {
         const SHARED: &str = "abcdefghijklmnopqrst\n";
         let separate = |peers: &[&str]| {
             let (directory, real) = files(&[("cluster-id", SHARED)]);
@@ -630,12 +644,16 @@ pub(super) mod tests {
             let text = |path| fs::read_to_string(directory.path().join(path)).unwrap_or_default();
             (text("cluster-id"), text("priv/pvecm-removed/cluster-id"))
         };
-        let (own, archived) = separate(&["n1", "n2"]);
-        assert_ne!(own, SHARED);
-        assert_ne!(own, separate(&["n1", "n2"]).0);
-        let id = own.strip_suffix('\n').unwrap();
-        assert!(id.len() == 20 && id.chars().all(|c| matches!(c, 'a'..='z' | '2'..='7')), "{id}");
-        assert_eq!(archived, SHARED);
+        assert_eq!(separate(&["n1", "n2"]), (String::new(), SHARED.to_owned()));
         assert_eq!(separate(&["n1"]), (SHARED.to_owned(), String::new()));
+    }
+
+    #[test]
+    fn a_node_that_cannot_be_archived_does_not_hold_up_the_others() {
+        let blocked = ("priv/pvecm-removed/n2", "a file in the place of the archive");
+        let (directory, real) = files(&[blocked, ("nodes/n2/config", ""), ("nodes/n3/config", "")]);
+        let error = real.archive_other_nodes(&BTreeSet::new(), &[]).unwrap_err();
+        assert!(error.to_string().contains("nodes/n2"), "{error}");
+        assert!(!directory.path().join("nodes/n3").exists());
     }
 }

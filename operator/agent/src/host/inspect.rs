@@ -242,8 +242,11 @@ fn unreached_resources(host: &Host) -> io::Result<Vec<Unreached>> {
     if files.manager_status.is_none() {
         return Ok(Vec::new());
     }
-    let resources = host.node_files.read_references(ReferenceKind::HaResource)?;
-    Ok(unreached(&files, &String::from_utf8_lossy(&resources.unwrap_or_default())))
+    let read = |kind| {
+        let bytes = host.node_files.read_references(kind)?.unwrap_or_default();
+        io::Result::Ok(String::from_utf8_lossy(&bytes).into_owned())
+    };
+    Ok(unreached(&files, &read(ReferenceKind::HaResource)?, &read(ReferenceKind::HaRule)?))
 }
 
 /// Only a host that misses other nodes can have a database that differs from theirs.

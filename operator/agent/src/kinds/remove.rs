@@ -15,6 +15,7 @@ use pvecm_core::node::removal::{
     allows_removal, check_all_nodes_online, check_may_archive, check_may_separate, check_may_stop,
     check_no_guests_left, check_standalone, nodelist, refuse_shared,
 };
+use pvecm_core::pve::latin1;
 use pvecm_core::pve::references::{Reference, ReferenceKind, remove_node};
 use pvecm_core::situation::separation::outlasts_removal;
 
@@ -201,16 +202,15 @@ pub(super) async fn edit_references(
     let lock = lock.map_err(FileOperation::Lock.of(file))?;
     let read = files.read_references(kind).map_err(FileOperation::Read.of(file))?;
     let Some(bytes) = read else { return Ok(()) };
-    let text =
-        std::str::from_utf8(&bytes).map_err(|source| StageError::NotUtf8 { file, source })?;
-    let cleaned = edit(text)?;
+    let text = latin1::decode(&bytes);
+    let cleaned = edit(&text)?;
     if cleaned == text {
         return Ok(());
     }
     if !lock.is_own() {
         return Err(StageError::LostLock(file));
     }
-    let replaced = files.replace_references(kind, cleaned.as_bytes());
+    let replaced = files.replace_references(kind, &latin1::encode(&cleaned));
     Ok(replaced.map_err(FileOperation::Write.of(file))?)
 }
 
@@ -253,10 +253,17 @@ pub async fn separate(
     accepted: &BTreeSet<String>,
 ) -> Result<(), ActionError> {
     check_may_separate(&task.pending.stage, &host.machine.hostname()).map_err(not_started)?;
-    become_standalone(host, task, accepted).await
+    match become_standalone(host, task, accepted).await {
+        // The database is back, but the cluster has removed the node.
+        Err(ActionError::RolledBack(why)) => {
+            Err(ActionError::Failed(StageError::LeftReadOnly(Box::new(why))))
+        }
+        result => result,
+    }
 }
 
-/// The steps of [`separate`] after its check.
+/// The steps of [`separate`] after its check. The host runs alone even if files of the other nodes
+/// stay, because it needs a writable /etc/pve to start its guests.
 pub(super) async fn become_standalone(
     host: &Host,
     task: &Task<'_>,
@@ -266,11 +273,22 @@ pub(super) async fn become_standalone(
         Ok(()) => remove_cluster(host, task, accepted).await,
         Err(why) => Err(why),
     };
-    let Err(why) = alone else {
-        ha::start_after_leaving(host).await;
-        return Ok(());
-    };
-    Err(ActionError::after(why, "the rollback", restore_database(host, task).await))
+    match alone {
+        Ok(leftover) => {
+            ha::start_after_leaving(host).await;
+            leftover.map_or(Ok(()), |why| Err(ActionError::Unfinished(why)))
+        }
+        Err(why) => {
+            Err(ActionError::after(why, "the rollback", restore_database(host, task).await))
+        }
+    }
+}
+
+/// Archives what a separation has left of the other nodes, on the standalone host.
+pub fn finish_separation(host: &Host) -> Result<(), StageError> {
+    guests::check_staying(host)?;
+    let archived = host.node_files.archive_other_nodes(&BTreeSet::new(), &[]);
+    Ok(archived.map_err(FileOperation::Archive.of("the other nodes' files"))?)
 }
 
 /// Stops the daemons, archives corosync's files and backs up the database.
@@ -282,38 +300,49 @@ async fn stop_and_back_up(host: &Host, task: &Task<'_>) -> Result<(), StageError
     let attempt = task.pending.attempt;
     host.disk.set_corosync_aside(attempt).map_err(&describe)?;
     host.disk.copy_database_aside(attempt).map_err(&describe)?;
-    decommission(host, attempt).await
+    // corosync-qdevice cannot run without corosync.
+    decommission(host, attempt).await.unwrap_or_else(|error| {
+        tracing::warn!(%error, "failed to disable corosync-qdevice and to archive its certificates");
+    });
+    Ok(())
 }
 
+/// Returns why files of the other nodes have stayed, if any have.
 async fn remove_cluster(
     host: &Host,
     task: &Task<'_>,
     accepted: &BTreeSet<String>,
-) -> Result<(), StageError> {
+) -> Result<Option<StageError>, StageError> {
     // Without quorum, pmxcfs is writable only in local mode.
     host.services.start_local_pmxcfs().await?;
     let edited = edit(host, task, accepted).await;
     host.services.stop_local_pmxcfs().await?;
-    edited?;
+    let leftover = edited?;
     host.services.start(Unit::PveCluster).await?;
-    Ok(check_standalone(&observe(host))?)
+    check_standalone(&observe(host))?;
+    Ok(leftover)
 }
 
 /// Removes corosync.conf last, so that its presence shows that the work is unfinished.
-async fn edit(host: &Host, task: &Task<'_>, accepted: &BTreeSet<String>) -> Result<(), StageError> {
+async fn edit(
+    host: &Host,
+    task: &Task<'_>,
+    accepted: &BTreeSet<String>,
+) -> Result<Option<StageError>, StageError> {
     let files = &host.pmxcfs;
     refuse_shared(&read_inventory(host, &host.machine.hostname())?, accepted)?;
     guests::check_staying(host)?;
     let conf = files.read_conf().map_err(FileOperation::Read.of("/etc/pve/corosync.conf"))?;
     let peers = conf.as_deref().map(nodelist).transpose()?.unwrap_or_default();
     let peers = peers.into_iter().map(|node| node.name).collect();
+    host.node_files.archive_ha().map_err(FileOperation::Archive.of("the files of HA"))?;
     let archived = host.node_files.archive_other_nodes(&peers, &task.pending.claim.root_keys);
-    archived.map_err(FileOperation::Archive.of("the other nodes' files"))?;
+    let leftover = archived.map_err(FileOperation::Archive.of("the other nodes' files")).err();
     if conf.is_some() {
         let removed = conf_file::remove_in_local_mode(host).await;
         removed.map_err(FileOperation::Remove.of("/etc/pve/corosync.conf"))?;
     }
-    Ok(())
+    Ok(leftover.map(StageError::from))
 }
 
 /// Restores the database, which is then read-only for lack of quorum. corosync's authkey stays

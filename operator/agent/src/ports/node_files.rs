@@ -53,8 +53,9 @@ pub trait NodeFiles: Send + Sync {
     fn revoke_old_key(&self, _node: &NodeName, _keys: &[RootKey]) -> io::Result<()> {
         Ok(())
     }
-    /// On a host that becomes standalone, archives everything of the other nodes: their directories
-    /// with their guests, the keys of `peers` and of every node with a directory, and the cluster's
-    /// HA configuration.
+    /// On a host that becomes standalone, archives the cluster's HA configuration.
+    fn archive_ha(&self) -> io::Result<()>;
+    /// On such a host, archives everything of the other nodes: their directories with their guests, the
+    /// keys of `peers` and of every node with a directory, and the ID that it shares with `peers`.
     fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, keys: &[RootKey]) -> io::Result<()>;
 }

@@ -32,12 +32,18 @@ pub enum ActionError {
     /// Something was changed and could not be rolled back.
     #[error(transparent)]
     Failed(StageError),
+    /// The action has reached its goal, and has left work that the agent repeats by itself.
+    #[error(transparent)]
+    Unfinished(StageError),
 }
 
 impl ActionError {
     /// The failure without its class.
     pub(crate) fn into_cause(self) -> StageError {
-        let (Self::NotStarted(cause) | Self::RolledBack(cause) | Self::Failed(cause)) = self;
+        let (Self::NotStarted(cause)
+        | Self::RolledBack(cause)
+        | Self::Failed(cause)
+        | Self::Unfinished(cause)) = self;
         cause
     }
 
@@ -69,6 +75,11 @@ pub enum StageError {
     /// The history of /etc/pve cannot restore a file.
     #[error(transparent)]
     History(#[from] crate::history::HistoryError),
+    /// A node that the cluster has removed cannot become standalone.
+    #[error(
+        "{0}; this node has left the cluster, and its /etc/pve is read-only until that is fixed"
+    )]
+    LeftReadOnly(Box<Self>),
     /// The host is not in the state that the stage needs.
     #[error(transparent)]
     Check(#[from] CheckFailure),
@@ -167,7 +178,7 @@ pub enum StageError {
     /// It is unknown whether the database belongs to a cluster.
     #[error("failed to read /etc/pve/corosync.conf: {0}")]
     DatabaseUnreadable(#[source] io::Error),
-    /// A file with references to nodes is not text.
+    /// A file to edit is not text.
     #[error("{file}: {source}")]
     NotUtf8 {
         /// The file.

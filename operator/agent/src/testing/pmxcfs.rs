@@ -10,6 +10,7 @@ use pvecm_core::change::Tombstone;
 use pvecm_core::ids::NodeName;
 use pvecm_core::node::root_keys::RootKey;
 use pvecm_core::pve::ha::HaFiles;
+use pvecm_core::pve::latin1;
 use pvecm_core::pve::node_settings::SettingKind;
 use pvecm_core::pve::references::ReferenceKind;
 
@@ -125,7 +126,7 @@ impl NodeFiles for FakeHost {
     fn read_references(&self, kind: ReferenceKind) -> io::Result<Option<Vec<u8>>> {
         match self.world().naming.get(&kind) {
             None => Ok(None),
-            Some(Some(text)) => Ok(Some(text.clone().into_bytes())),
+            Some(Some(text)) => Ok(Some(latin1::encode(text))),
             Some(None) => Err(io::Error::other("torn")),
         }
     }
@@ -134,8 +135,7 @@ impl NodeFiles for FakeHost {
         if world.has(Fault::ReferencesUnwritable(kind)) {
             return Err(io::Error::other("no quorum"));
         }
-        let text = String::from_utf8(bytes.to_vec()).unwrap();
-        world.naming.insert(kind, Some(text));
+        world.naming.insert(kind, Some(latin1::decode(bytes)));
         Ok(())
     }
     fn lock_references(
@@ -163,9 +163,21 @@ impl NodeFiles for FakeHost {
         self.world().swept.push(gone.clone());
         Ok(())
     }
-    fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
+    fn archive_ha(&self) -> io::Result<()> {
         let mut world = self.world();
         assert!(world.local_runs, "without quorum nothing is written");
+        world.naming.remove(&ReferenceKind::HaResource);
+        Ok(())
+    }
+    fn archive_other_nodes(&self, peers: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
+        let mut world = self.world();
+        assert!(
+            world.local_runs || world.pmxcfs_conf.is_none(),
+            "without quorum nothing is written"
+        );
+        if world.has(Fault::ArchiveRefused) {
+            return Err(io::ErrorKind::PermissionDenied.into());
+        }
         world.archive.get_or_insert_default().extend(peers.iter().cloned());
         Ok(())
     }

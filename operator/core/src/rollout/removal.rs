@@ -34,12 +34,16 @@ impl ManagedCluster {
         self.has_left_spec(host, view) && !is_gone
     }
 
-    /// The removals that have left the cluster's authkey on a machine outside of the nodelist.
+    /// The removals that have left the cluster's authkey or files on a machine outside of the nodelist.
     #[must_use]
     pub fn removal_problems(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
         for (host, view) in &self.observed.hosts {
             problems.extend(self.interrupted_removal(host, view));
+            let findings = self.health.get(host).filter(|_| view.connected).map(|it| &it.findings);
+            let own =
+                findings.into_iter().flatten().filter(|it| it.code == Code::RemovalUnfinished);
+            problems.extend(own.filter(|_| !is_listed(&self.observed, &view.hostname)).cloned());
         }
         for (host, node) in &self.unconfirmed_removals {
             let is_removed = self.observed.tombstones().any(|gone| gone.name.as_str() == node)

@@ -1,4 +1,4 @@
-//! The leaked lock and the stored node addresses.
+//! The leaked lock, the stored node addresses, and the leftovers of a separation.
 
 use super::*;
 
@@ -27,4 +27,29 @@ fn the_address_of_a_listed_node_stays_stored_while_that_node_is_off() {
     let all = [("n1", "192.0.2.1"), ("n2", "192.0.2.2"), ("n3", "192.0.2.3"), ("n9", "192.0.2.9")];
     assert_eq!(stored_after(&all), ["n2 192.0.2.2", "n3 192.0.2.3"]);
     assert_eq!(stored_after(&[("n2", "192.0.2.22")]), ["n2 192.0.2.22", "n3 192.0.2.3"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_leftovers_of_a_separation_are_archived_once_that_is_possible() {
+    let fake = FakeHost::fresh();
+    let mut agent = agent_on(&fake, "n1", empty_ledger());
+    agent.ledger_file.change(|ledger| ledger.separation_error = Some("full".to_owned())).unwrap();
+    fake.world().inject(Fault::ArchiveRefused);
+    step(&mut agent);
+    let error = agent.ledger_file.ledger().separation_error.clone().unwrap();
+    assert!(error.contains("permission denied"), "{error}");
+    fake.world().clear(Fault::ArchiveRefused);
+    tokio::time::advance(Duration::from_secs(10)).await;
+    step(&mut agent);
+    assert_eq!(agent.ledger_file.ledger().separation_error, None);
+    assert!(fake.world().archive.is_some());
+}
+
+#[test]
+fn the_nodes_of_a_later_cluster_are_no_leftovers_of_a_separation() {
+    let (fake, mut agent) = member(TEXT);
+    agent.ledger_file.change(|ledger| ledger.separation_error = Some("full".to_owned())).unwrap();
+    step(&mut agent);
+    assert_eq!(agent.ledger_file.ledger().separation_error, None);
+    assert_eq!(fake.world().archive, None);
 }

@@ -394,6 +394,7 @@ impl Executor {
         let message = result.as_ref().err().map(ToString::to_string).unwrap_or_default();
         let (result, sealed) = match result {
             Ok(sealed) => (StageResult::Confirmed, sealed),
+            Err(ActionError::Unfinished(_)) => (StageResult::Confirmed, EncryptedSecrets::new()),
             Err(ActionError::NotStarted(_)) => (StageResult::Refused, EncryptedSecrets::new()),
             Err(ActionError::RolledBack(_)) => (StageResult::RolledBack, EncryptedSecrets::new()),
             Err(ActionError::Failed(_)) => (StageResult::Failed, EncryptedSecrets::new()),

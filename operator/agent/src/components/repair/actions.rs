@@ -15,6 +15,7 @@ use crate::host::operations::{
     expect_nodelist_votes, remove_authkey_copies, request_reload, stop_corosync,
 };
 use crate::host::small_file;
+use crate::kinds::remove;
 use crate::ports::{CorosyncError, DiskFile, Host, HostError, Source, Unit};
 use crate::stage::conf_file;
 
@@ -136,6 +137,20 @@ pub(super) fn remove_received_authkey(
         Err(error) => tracing::warn!(%error, "cannot remove the authkey of an aborted join"),
     }
     Ok(())
+}
+
+/// Records the result, which `doctor` shows. The next observation reports a missed deadline.
+pub(super) fn finish_separation(
+    host: &Host,
+    ledger_file: &mut LedgerFile,
+) -> Result<(), LedgerError> {
+    let finish = |host: &Host| remove::finish_separation(host).err().map(|why| why.to_string());
+    match host.ask(Source::Pmxcfs, finish) {
+        Ok(error) if error != ledger_file.ledger().separation_error => {
+            ledger_file.change(|ledger| ledger.separation_error = error)
+        }
+        Ok(_) | Err(_) => Ok(()),
+    }
 }
 
 /// Runs the command in the background, because it takes seconds.

@@ -189,6 +189,7 @@ impl Repairs {
             Repair::LeakedLock => actions::release_lock(host),
             Repair::StagedAuthkey => actions::remove_staged_authkeys(host, ledger_file)?,
             Repair::ReceivedAuthkey => actions::remove_received_authkey(host, ledger_file)?,
+            Repair::FinishSeparation => actions::finish_separation(host, ledger_file)?,
             Repair::RearmHa => actions::arm_ha(host),
             Repair::LrmStatus => {
                 let ledger = ledger.clone();

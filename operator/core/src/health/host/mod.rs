@@ -12,6 +12,7 @@ mod old_machines;
 mod outside_copy;
 mod pmxcfs;
 mod preconditions;
+mod separation;
 mod trials;
 mod trust;
 mod units;
@@ -32,8 +33,9 @@ use crate::situation::problem::{Problem, without_symptoms};
 /// What is wrong with this host. It need not be a member.
 #[must_use]
 pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
-    // Any other advice would help an old system disk to meet the rebuilt cluster.
-    if let Some(problem) = old_machines::own_disk(facts) {
+    // Any other advice would help an old system disk to meet the rebuilt cluster, or make a removed
+    // node give up its database.
+    if let Some(problem) = old_machines::own_disk(facts).or_else(|| separation::stranded(facts)) {
         return vec![problem];
     }
     let mut found = network::check(facts);
@@ -44,6 +46,7 @@ pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
     found.extend(history::check(facts));
     found.extend(outside_copy::check(facts));
     found.extend(old_machines::check(facts));
+    found.extend(separation::leftovers(facts));
     found.extend(trust::check(facts));
     found.extend(daemons::check(facts));
     found.extend(guests::check(facts));

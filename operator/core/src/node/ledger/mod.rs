@@ -82,6 +82,9 @@ pub struct Ledger {
     /// This host became standalone without quorum, so the other nodes still list it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub detached: bool,
+    /// Why this host's separation from its cluster is unfinished.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub separation_error: Option<String>,
     /// The nodes that were removed from this host's cluster.
     pub tombstones: BTreeSet<Tombstone>,
     /// On a witness (QNetd host): the certificates that it issued, by the digest of the request, as
@@ -229,6 +232,7 @@ impl Ledger {
         let stays = result == StageResult::Failed && new_config_is_installed;
         self.note_arrival(me, result, stays);
         self.note_departures(me, result, stays);
+        self.note_separation(me, &last);
         self.sealed.extend(sealed);
         self.note_end(result, at);
         self.last = Some(last);
@@ -365,6 +369,21 @@ impl Ledger {
                 }
                 _other => {}
             }
+        }
+    }
+
+    /// Records the error of a separation. A confirmed one has a message if files of the other nodes
+    /// have stayed. A node that has failed to detach is still a member.
+    fn note_separation(&mut self, me: &HostName, last: &Last) {
+        let Some(Pending { stage, .. }) = &self.pending else { return };
+        let is_confirmed = last.result == StageResult::Confirmed;
+        let separates = |action: &Action| match action {
+            Action::Separate { .. } => last.result != StageResult::Refused,
+            Action::LeaveCluster {} | Action::Repair(RepairAction::Detach { .. }) => is_confirmed,
+            _other => false,
+        };
+        if stage.actions.get(me).into_iter().flatten().any(separates) {
+            self.separation_error = Some(last.message.clone()).filter(|it| !it.is_empty());
         }
     }
 

@@ -227,3 +227,18 @@ fn keeps_an_outcome_only_if_a_member_may_have_missed_it() {
         assert_eq!(phases, kept);
     }
 }
+
+#[test]
+fn a_separation_is_unfinished_until_it_is_confirmed_without_an_error() {
+    let mut ledger = Ledger::default();
+    for (result, message) in [
+        (StageResult::Failed, "full"),
+        (StageResult::Confirmed, "denied"),
+        (StageResult::Confirmed, ""),
+    ] {
+        let mut end = end(result);
+        end.last.message = message.to_owned();
+        run(&mut ledger, Course::Local, Action::Separate { shared_storages: BTreeSet::new() }, end);
+        assert_eq!(ledger.separation_error.as_deref(), Some(message).filter(|it| !it.is_empty()));
+    }
+}

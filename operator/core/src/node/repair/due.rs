@@ -107,6 +107,8 @@ pub enum Note {
     NodeAddresses(BTreeMap<String, IpAddr>),
     /// The host has no cluster to share its SSH keys with.
     Standalone,
+    /// The host is in a cluster again, whose other nodes are no leftovers.
+    MemberAgain,
 }
 
 impl Note {
@@ -117,6 +119,7 @@ impl Note {
             Self::VotesRestored => ledger.lowered = None,
             Self::NodeAddresses(addresses) => ledger.node_addresses = addresses,
             Self::Standalone => (ledger.unshared, ledger.sharing_error) = (None, None),
+            Self::MemberAgain => ledger.separation_error = None,
         }
     }
 }
@@ -164,6 +167,7 @@ impl Situation<'_> {
             Repair::ImportGuests if state.has_staged_files && !state.writable => Verdict::Wait,
             Repair::ImportGuests => at_once(state.has_staged_files),
             Repair::ShareSshKeys => self.share_ssh_keys(),
+            Repair::FinishSeparation => self.finish_separation(),
             Repair::NodeAddresses => self.node_addresses(),
             Repair::RestoreExpectedVotes => self.restore_expected_votes(lookup),
             Repair::RestartQdevice => self.restart_qdevice(),
@@ -257,6 +261,16 @@ impl Situation<'_> {
             None => Verdict::NotNeeded,
             Some(_) if self.is_standalone() => Verdict::Resolved(Note::Standalone),
             Some(_) if self.state.pmxcfs_conf.is_some() && self.can_write() => DUE,
+            Some(_) => Verdict::Wait,
+        }
+    }
+
+    /// A host that has not become standalone waits for the operator's next attempt.
+    const fn finish_separation(&self) -> Verdict {
+        match self.ledger.separation_error {
+            None => Verdict::NotNeeded,
+            Some(_) if self.state.corosync.is_some() => Verdict::Resolved(Note::MemberAgain),
+            Some(_) if self.is_standalone() && self.state.writable => DUE,
             Some(_) => Verdict::Wait,
         }
     }

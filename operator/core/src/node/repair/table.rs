@@ -42,6 +42,8 @@ pub enum Repair {
     /// Give the cluster this new member's SSH keys and get its certificate. corosync needs neither,
     /// so the node stays a member if this fails.
     ShareSshKeys,
+    /// Archive the files of the other nodes that a separation has failed to archive.
+    FinishSeparation,
     /// Store the other nodes' management addresses, so that at boot this host can ask them whether
     /// corosync.conf has changed. pmxcfs learns the addresses through corosync, so /etc/pve does
     /// not have them at boot.
@@ -100,7 +102,7 @@ impl Retry {
 
 impl Repair {
     /// All repairs, in the order in which the agent considers them.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::MissedReload,
         Self::OutdatedConfig,
         Self::Rejoin,
@@ -111,6 +113,7 @@ impl Repair {
         Self::LrmStatus,
         Self::ImportGuests,
         Self::ShareSshKeys,
+        Self::FinishSeparation,
         Self::NodeAddresses,
         Self::RestoreExpectedVotes,
         Self::RestartQdevice,
@@ -132,7 +135,7 @@ impl Repair {
             Self::MissedReload | Self::OutdatedConfig | Self::Rejoin => {
                 (true, Work::RestoreQuorum, Retry::USUAL)
             }
-            Self::LeakedLock => (false, Work::Other, Retry::USUAL),
+            Self::LeakedLock | Self::FinishSeparation => (false, Work::Other, Retry::USUAL),
             Self::StagedAuthkey | Self::ReceivedAuthkey | Self::LrmStatus => {
                 (false, Work::Other, Retry::ALWAYS)
             }

@@ -164,6 +164,11 @@ impl NodeFiles for Port {
             })
         })
     }
+    /// The model's HA starts no guest on a standalone host.
+    fn archive_ha(&self) -> io::Result<()> {
+        Ok(())
+    }
+
     fn archive_other_nodes(&self, _: &BTreeSet<NodeName>, _: &[RootKey]) -> io::Result<()> {
         self.effect(|world| {
             world.watch_separation(self.at);

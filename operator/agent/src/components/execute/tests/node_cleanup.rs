@@ -58,6 +58,18 @@ fn removes_the_node_from_the_given_lists_under_each_files_lock() {
 }
 
 #[test]
+fn an_edit_keeps_unknown_keys_and_bytes_that_are_not_utf8() {
+    let fake = member();
+    let files = fake.host().node_files;
+    let with_nodes = |nodes: &[u8]| {
+        [b"future: fast\n\tcomment B\xfcro, voil\xc3\xa0\n\tfuture 1\n\tnodes ", nodes].concat()
+    };
+    files.replace_references(ReferenceKind::Storage, &with_nodes(b"n1,n2\n")).unwrap();
+    clean(&fake, &[(ReferenceKind::Storage, "fast")]).unwrap();
+    assert_eq!(files.read_references(ReferenceKind::Storage).unwrap(), Some(with_nodes(b"n1\n")));
+}
+
+#[test]
 fn refuses_to_empty_a_list_or_to_write_without_the_lock() {
     let fake = with_files();
     let Err(ActionError::NotStarted(why)) = clean(&fake, &[(ReferenceKind::Storage, "own")]) else {

@@ -145,9 +145,22 @@ fn the_configuration_of_a_guest_that_runs_here_is_not_archived() {
     fake.world().other_guests.insert(200, "n2".to_owned());
     stop(&fake, &["san"]).unwrap();
     fake.world().processes.here.insert(200);
-    let Err(ActionError::RolledBack(why)) = separate(&fake) else { panic!("the host separated") };
+    let Err(ActionError::Failed(why)) = separate(&fake) else { panic!("the host separated") };
     assert!(why.to_string().contains("guest 200 runs on n1"), "{why}");
     assert_eq!(fake.world().archive, None);
+}
+
+#[test]
+fn a_host_runs_alone_although_a_file_of_another_node_cannot_be_archived() {
+    let fake = with_guest();
+    fake.world().naming.insert(ReferenceKind::HaResource, Some("vm: 200\n".to_owned()));
+    stop(&fake, &["san"]).unwrap();
+    fake.world().inject(Fault::ArchiveRefused);
+    let Err(ActionError::Unfinished(why)) = separate(&fake) else { panic!("it is stranded") };
+    assert!(why.to_string().contains("the other nodes' files"), "{why}");
+    let observed = observe(&fake.host());
+    assert!(observed.writable && observed.pmxcfs_conf.is_none());
+    assert!(!fake.world().naming.contains_key(&ReferenceKind::HaResource));
 }
 
 /// The guests need their configurations, so the database is restored even though it is read-only.
@@ -167,11 +180,9 @@ fn restores_the_database_when_standalone_pmxcfs_fails() {
         let fake = with_guest();
         stop(&fake, &["san"]).unwrap();
         fault(&fake);
-        let Err(ActionError::RolledBack(why)) = separate(&fake) else {
-            panic!("the host separated")
-        };
+        let Err(ActionError::Failed(why)) = separate(&fake) else { panic!("the host separated") };
         let why = why.to_string();
-        assert!(why.contains(expected), "{why}");
+        assert!(why.contains(expected) && why.contains("has left the cluster"), "{why}");
         let world = fake.world();
         assert_eq!(world.pmxcfs_conf, Some(listing(1, &[1, 2]).text.into_bytes()));
         assert!(world.pmxcfs_runs && !world.corosync_runs);
