@@ -5627,6 +5627,42 @@ spec:
                       start. Absent if that is unknown.
                     nullable: true
                     properties:
+                      ha:
+                        description: What in HA's status keeps it from recovering
+                          a guest. Absent if nothing does.
+                        nullable: true
+                        properties:
+                          failed:
+                            description: The listed guests that are in the state `error`.
+                            items:
+                              format: int32
+                              maximum: 2147483647
+                              minimum: 1
+                              type: integer
+                            maxItems: 4096
+                            type: array
+                          frozen:
+                            description: The listed guests that are in the state `freeze`.
+                            items:
+                              format: int32
+                              maximum: 2147483647
+                              minimum: 1
+                              type: integer
+                            maxItems: 4096
+                            type: array
+                          inMaintenance:
+                            description: The nodes in HA's maintenance mode.
+                            items:
+                              maxLength: 64
+                              type: string
+                            maxItems: 64
+                            type: array
+                          unknown:
+                            description: Why the agent does not understand the status.
+                            maxLength: 256
+                            nullable: true
+                            type: string
+                        type: object
                       interfaces:
                         description: This host's network interfaces, without those
                           of guests. Absent if they are unknown.
@@ -5696,7 +5732,7 @@ spec:
                                       only `nodes` have. `LocalDisk`: a local storage,
                                       with replicas on `nodes`. `Bridge`. `LocalResource`:
                                       a device or a file of the node. `Unknown`: any
-                                      need that is not listed.'
+                                      need that is not listed, or not understood.'
                                     enum:
                                     - Unknown
                                     - Lock
@@ -5710,7 +5746,7 @@ spec:
                                     - LocalResource
                                     type: string
                                   name:
-                                    description: Its name.
+                                    description: Its name. For `Unknown`, the reason.
                                     maxLength: 256
                                     type: string
                                   nodes:
@@ -6803,6 +6839,7 @@ spec:
                             - UsbMapping
                             - DirectoryMapping
                             - CronBackupJob
+                            - MultipathLun
                             type: string
                           name:
                             description: The name of its section, or the line number
@@ -6901,6 +6938,7 @@ spec:
                       - UsbMapping
                       - DirectoryMapping
                       - CronBackupJob
+                      - MultipathLun
                       type: string
                     name:
                       description: The name of its section, or the line number in

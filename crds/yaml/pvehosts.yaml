@@ -1658,6 +1658,41 @@ spec:
                     description: What the guests need from the node on which they start. Absent if that is unknown.
                     nullable: true
                     properties:
+                      ha:
+                        description: What in HA's status keeps it from recovering a guest. Absent if nothing does.
+                        nullable: true
+                        properties:
+                          failed:
+                            description: The listed guests that are in the state `error`.
+                            items:
+                              format: int32
+                              maximum: 2147483647.0
+                              minimum: 1.0
+                              type: integer
+                            maxItems: 4096
+                            type: array
+                          frozen:
+                            description: The listed guests that are in the state `freeze`.
+                            items:
+                              format: int32
+                              maximum: 2147483647.0
+                              minimum: 1.0
+                              type: integer
+                            maxItems: 4096
+                            type: array
+                          inMaintenance:
+                            description: The nodes in HA's maintenance mode.
+                            items:
+                              maxLength: 64
+                              type: string
+                            maxItems: 64
+                            type: array
+                          unknown:
+                            description: Why the agent does not understand the status.
+                            maxLength: 256
+                            nullable: true
+                            type: string
+                        type: object
                       interfaces:
                         description: This host's network interfaces, without those of guests. Absent if they are unknown.
                         items:
@@ -1717,7 +1752,7 @@ spec:
                                     maxItems: 4096
                                     type: array
                                   kind:
-                                    description: '`Lock`: a lock that no task holds. `StrictRule`, `PreferenceRule` and `SeparationRule`: a rule of HA. `Storage` and `Mapping`: one that only `nodes` have. `LocalDisk`: a local storage, with replicas on `nodes`. `Bridge`. `LocalResource`: a device or a file of the node. `Unknown`: any need that is not listed.'
+                                    description: '`Lock`: a lock that no task holds. `StrictRule`, `PreferenceRule` and `SeparationRule`: a rule of HA. `Storage` and `Mapping`: one that only `nodes` have. `LocalDisk`: a local storage, with replicas on `nodes`. `Bridge`. `LocalResource`: a device or a file of the node. `Unknown`: any need that is not listed, or not understood.'
                                     enum:
                                     - Unknown
                                     - Lock
@@ -1731,7 +1766,7 @@ spec:
                                     - LocalResource
                                     type: string
                                   name:
-                                    description: Its name.
+                                    description: Its name. For `Unknown`, the reason.
                                     maxLength: 256
                                     type: string
                                   nodes:
@@ -2734,6 +2769,7 @@ spec:
                             - UsbMapping
                             - DirectoryMapping
                             - CronBackupJob
+                            - MultipathLun
                             type: string
                           name:
                             description: The name of its section, or the line number in vzdump.cron.
@@ -2824,6 +2860,7 @@ spec:
                       - UsbMapping
                       - DirectoryMapping
                       - CronBackupJob
+                      - MultipathLun
                       type: string
                     name:
                       description: The name of its section, or the line number in vzdump.cron.

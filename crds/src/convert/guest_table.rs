@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use pvecm_core::pve::guest_needs::{self as core, GuestReport, Need};
+use pvecm_core::pve::ha::Standing;
 
-use crate::host::{GuestNeed, HostGuestTable, NodeGuests};
+use crate::host::{GuestNeed, HaStanding, HostGuestTable, NodeGuests};
 
 pub(super) fn ids_to_core(ids: &[i32]) -> BTreeSet<u32> {
     ids.iter().filter_map(|id| u32::try_from(*id).ok()).collect()
@@ -33,6 +34,28 @@ pub(super) fn guest_report(table: &HostGuestTable) -> GuestReport {
     GuestReport {
         interfaces: table.interfaces.clone().map(BTreeSet::from_iter),
         nodes: table.nodes.iter().map(node).collect(),
+        ha: table.ha.as_ref().map(standing).unwrap_or_default(),
+    }
+}
+
+fn standing(HaStanding { in_maintenance, frozen, failed, unknown }: &HaStanding) -> Standing {
+    Standing {
+        in_maintenance: in_maintenance.iter().cloned().collect(),
+        frozen: ids_to_core(frozen),
+        failed: ids_to_core(failed),
+        unknown: unknown.clone(),
+    }
+}
+
+impl From<&Standing> for HaStanding {
+    fn from(Standing { in_maintenance, frozen, failed, unknown }: &Standing) -> Self {
+        let nodes = in_maintenance.iter().filter(|name| name.len() <= 64);
+        Self {
+            in_maintenance: nodes.take(64).cloned().collect(),
+            frozen: ids_from_core(frozen),
+            failed: ids_from_core(failed),
+            unknown: unknown.clone(),
+        }
     }
 }
 
@@ -58,6 +81,7 @@ impl From<&GuestReport> for HostGuestTable {
         Self {
             interfaces: interfaces.map(Vec::from_iter),
             nodes: report.nodes.iter().map(node).collect(),
+            ha: (report.ha != Standing::default()).then(|| (&report.ha).into()),
         }
     }
 }

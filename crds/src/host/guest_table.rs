@@ -17,6 +17,31 @@ pub struct HostGuestTable {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub nodes: Vec<NodeGuests>,
+    /// What in HA's status keeps it from recovering a guest. Absent if nothing does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ha: Option<HaStanding>,
+}
+
+/// The part of the CRM's status that a prediction needs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct HaStanding {
+    /// The nodes in HA's maintenance mode.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 64)))]
+    pub in_maintenance: Vec<String>,
+    /// The listed guests that are in the state `freeze`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub frozen: Vec<i32>,
+    /// The listed guests that are in the state `error`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
+    pub failed: Vec<i32>,
+    /// Why the agent does not understand the status.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 256))]
+    pub unknown: Option<String>,
 }
 
 /// The guests of one node, without its templates.
@@ -61,9 +86,9 @@ pub struct GuestNeed {
     /// `Lock`: a lock that no task holds. `StrictRule`, `PreferenceRule` and `SeparationRule`: a rule
     /// of HA. `Storage` and `Mapping`: one that only `nodes` have. `LocalDisk`: a local storage, with
     /// replicas on `nodes`. `Bridge`. `LocalResource`: a device or a file of the node. `Unknown`: any
-    /// need that is not listed.
+    /// need that is not listed, or not understood.
     pub kind: GuestNeedKind,
-    /// Its name.
+    /// Its name. For `Unknown`, the reason.
     #[schemars(length(max = 256))]
     pub name: String,
     /// The nodes that meet it. In a rule, a colon and a priority may follow the name.

@@ -245,6 +245,15 @@ const HA: &[Case<Cluster>] = &[
             view.fitness.disarm_obstacle = Some(DisarmObstacle::CrmStopped);
         }
     }),
+    (
+        Code::HaMaintenanceMode,
+        "for node in n1 n2 n3; do ha-manager crm-command node-main",
+        |cluster| {
+            cluster.add_guest("n1", "", "vm: 100\n");
+            let ha = &mut cluster.health(1).guests.as_mut().unwrap().ha;
+            ha.in_maintenance = ["n1", "n2", "n3"].map(str::to_owned).into();
+        },
+    ),
     (Code::HaStopped, "HA is stopped on all nodes", |cluster| {
         for number in 1..=3 {
             cluster.report(number, |host| {

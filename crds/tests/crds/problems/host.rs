@@ -163,7 +163,7 @@ impl Host {
     pub fn fail_ha_guest(&mut self) {
         let status = r#"{"service_status":{"vm:100":{"node":"n2","state":"error"}}}"#;
         let files = HaFiles { manager_status: Some(status.to_owned()), ..HaFiles::default() };
-        self.inspection.unreached_resources = unreached(&files, "vm: 100\n");
+        self.inspection.unreached_resources = unreached(&files, "vm: 100\n", "");
     }
 
     pub fn vmbr1(&mut self) -> &mut Interface {

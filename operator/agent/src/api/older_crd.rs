@@ -3,17 +3,28 @@
 //! Server-side apply rejects a whole status for one unknown field, and the host would count as
 //! disconnected. Without the newer fields the status equals the one of that release's agent.
 
-use pvecm_crds::host::PveHostStatus;
+use pvecm_crds::host::{PveHostStatus, SettingKind};
 
-/// Whether the API server rejected a field that its CRD lacks. It has no reason code for that.
+/// Whether the API server rejected a field or a value that its CRD lacks. It has no reason code for that.
 pub(super) fn rejects_unknown_field(error: &anyhow::Error) -> bool {
-    format!("{error:#}").contains("field not declared in schema")
+    let error = format!("{error:#}");
+    error.contains("field not declared in schema") || error.contains("Unsupported value")
 }
 
 /// Each step clears the fields that the next older release lacks. They are tried in order, so that
 /// the agent reports all that the CRD can hold. A release whose CRD has every field needs no step.
-pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 5] =
-    [to_85b297fa, to_071cf263, to_d7d065f0, to_485d7cfc, to_c930d4d];
+pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 6] =
+    [to_e0d7b3d4, to_85b297fa, to_071cf263, to_d7d065f0, to_485d7cfc, to_c930d4d];
+
+fn to_e0d7b3d4(status: &mut PveHostStatus) {
+    if let Some(table) = status.health.as_mut().and_then(|health| health.guest_table.as_mut()) {
+        table.ha = None;
+    }
+    let of_missing = status.missing.iter_mut().map(|node| &mut node.node_settings);
+    for settings in of_missing.chain([&mut status.node_settings]) {
+        settings.retain(|setting| setting.kind != SettingKind::MultipathLun);
+    }
+}
 
 fn to_85b297fa(status: &mut PveHostStatus) {
     status.memory = None;

@@ -1,6 +1,6 @@
 //! Reads this host's part of the table of guests from /etc/pve.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use pvecm_core::node::conf_file::ConfFile;
@@ -9,6 +9,7 @@ use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::guest_needs::{
     GuestReport, NamedNodes, NodeGuests, Placement, PlacementFiles,
 };
+use pvecm_core::pve::ha::Standing;
 use pvecm_core::pve::references::ReferenceKind;
 
 use crate::ports::{Host, Source};
@@ -21,21 +22,35 @@ pub struct GuestFacts {
     pub named_nodes: NamedNodes,
 }
 
-/// This node, followed by the nodes that it misses. Their agents may be unable to report.
-pub fn reported_nodes(state: &HostState) -> Vec<String> {
-    let mut nodes = vec![state.hostname.clone()];
-    let config = state.pmxcfs_conf.as_ref().and_then(ConfFile::config);
-    if let Some((config, corosync)) = config.zip(state.corosync.as_ref()) {
-        let missing = config.nodes.iter().filter(|node| !corosync.members.contains(&node.id));
-        nodes.extend(missing.map(|node| node.name.to_string()).filter(|it| *it != state.hostname));
-    }
-    nodes
+/// The nodes that a reading concerns.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Nodes {
+    /// This node, followed by the nodes that it misses. Their agents may be unable to report.
+    reported: Vec<String>,
+    /// The nodelist.
+    all: BTreeSet<String>,
 }
 
-/// Opens the file of each guest of these nodes.
-pub fn read_guests(host: &Host, nodes: &[String]) -> io::Result<GuestFacts> {
+impl Nodes {
+    pub fn new(state: &HostState) -> Self {
+        let mut nodes = Self { reported: vec![state.hostname.clone()], all: BTreeSet::new() };
+        let config = state.pmxcfs_conf.as_ref().and_then(ConfFile::config);
+        for node in config.iter().flat_map(|config| &config.nodes) {
+            let is_missing =
+                state.corosync.as_ref().is_some_and(|it| !it.members.contains(&node.id));
+            if is_missing && node.name.as_str() != state.hostname {
+                nodes.reported.push(node.name.to_string());
+            }
+            nodes.all.insert(node.name.to_string());
+        }
+        nodes
+    }
+}
+
+/// Opens the file of each guest of the reported nodes.
+pub fn read_guests(host: &Host, Nodes { reported: nodes, all }: &Nodes) -> io::Result<GuestFacts> {
     let owners = host.node_files.guests()?;
-    let files = read_placement_files(host)?;
+    let files = PlacementFiles { nodes: all.clone(), ..read_placement_files(host)? };
     let placement = Placement::new(&files);
     let mut report = GuestReport::default();
     for node in nodes {
@@ -49,8 +64,11 @@ pub fn read_guests(host: &Host, nodes: &[String]) -> io::Result<GuestFacts> {
 /// Reads everything at once, for a command. A lock counts as unheld if no task runs at this moment.
 pub fn read_once(host: &Host, state: &HostState) -> Option<GuestFacts> {
     state.inventory.as_ref()?;
-    let nodes = reported_nodes(state);
-    let mut facts = host.ask(Source::Pmxcfs, move |host| read_guests(host, &nodes)).ok()?.ok()?;
+    let nodes = Nodes::new(state);
+    let read = move |host: &Host| (read_guests(host, &nodes), Standing::read(&host.ha.files()));
+    let (facts, ha) = host.ask(Source::Pmxcfs, read).ok()?;
+    let mut facts = facts.ok()?;
+    facts.report.set_ha(ha);
     facts.report.interfaces = host.inspector.interface_names();
     let may_run_task = host.guests.may_run_task();
     facts.report.nodes.get_mut(&state.hostname)?.retain_locks(|_, _| !may_run_task);

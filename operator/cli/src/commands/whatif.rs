@@ -97,8 +97,11 @@ impl FailureResult {
             results.entry(row.result).or_default().extend(&row.guests);
         }
         let clause = |(result, guests): (GuestResult, BTreeSet<u32>)| match result {
-            GuestResult::Unknown => "some guests are unknown".to_owned(),
-            GuestResult::Down | GuestResult::Uncertain | GuestResult::Recovered => {
+            GuestResult::Unknown if guests.is_empty() => "some guests are unknown".to_owned(),
+            GuestResult::Down
+            | GuestResult::Uncertain
+            | GuestResult::Recovered
+            | GuestResult::Unknown => {
                 format!("{} {}", named_guests(&guests), result_word(result))
             }
         };

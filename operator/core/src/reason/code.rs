@@ -386,7 +386,7 @@ codes! {
     InsecureLeftover: Warning, Other, [], [],
         "A setting that switched encryption off was removed from the spec, but the traffic is still unencrypted.";
     RemovalUnfinished: Warning, Other, [], [],
-        "A node has left the nodelist, but its machine may still have the cluster's authkey.";
+        "A node has left the nodelist, but its machine may still have the cluster's authkey or the other nodes' files.";
     PackageBroken: Warning, Other, [], [],
         "The program of corosync, pmxcfs or corosync-qdevice is missing, is not executable, or lacks a library.";
     DaemonFailed: Warning, Other, [], [HaWithoutMaster],
@@ -413,4 +413,6 @@ codes! {
         "A guest has a lock that no task holds, or a job, a storage or an HA rule names a node that is no member.";
     AuthorityRejected: Risk, Other, [], [],
         "The cluster's certificate authority lacks `keyUsage`, so strict clients such as Python 3.13 reject it.";
+    HaMaintenanceMode: Warning, Other, [], [],
+        "So many nodes are in HA's maintenance mode that HA has no node to recover a guest to.";
 }

@@ -31,7 +31,7 @@ pub enum GuestResult {
     Uncertain,
     /// HA starts it on another node.
     Recovered,
-    /// The node's agent does not report its guests.
+    /// No agent reports the node's guests, or a file has something that is not understood.
     Unknown,
 }
 
@@ -82,8 +82,11 @@ pub(crate) fn guests_of_failed_node(
     let mut rows = Vec::new();
     for fate in fates {
         let result = match fate.recovery {
-            Recovery::Impossible(_) | Recovery::Unmanaged => GuestResult::Down,
-            Recovery::Uncertain(_) => GuestResult::Uncertain,
+            Recovery::Impossible(_) | Recovery::Halted(_) | Recovery::Unmanaged => {
+                GuestResult::Down
+            }
+            Recovery::NotKnown(_) => GuestResult::Unknown,
+            Recovery::Uncertain(_) | Recovery::MayHalt(_) => GuestResult::Uncertain,
             Recovery::On(_) => GuestResult::Recovered,
         };
         let message = fate.to_string();

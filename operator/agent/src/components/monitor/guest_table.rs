@@ -6,13 +6,14 @@ use std::io;
 use std::time::Duration;
 
 use pvecm_core::pve::guest_needs::{GuestReport, NamedNodes};
+use pvecm_core::pve::ha::Standing;
 use tokio::time::Instant;
 
 use crate::components::env::Env;
-use crate::host::guest_table::{GuestFacts, read_guests, reported_nodes};
+use crate::host::guest_table::{GuestFacts, Nodes, read_guests};
 use crate::host::job::Job;
 
-/// The interfaces and the tasks send no events.
+/// The interfaces, the tasks and HA's status send no events.
 const INTERVAL: Duration = Duration::from_secs(10);
 /// A task writes a guest's file several times. If the file is open meanwhile, it is missing for a
 /// moment on all nodes (facts/pmxcfs.md 3).
@@ -23,7 +24,7 @@ const PAUSE_PER_GUEST: Duration = Duration::from_millis(30);
 const LOCK_LASTS: Duration = Duration::from_secs(20);
 
 /// The version stamp of /etc/pve, and the nodes whose guests are read.
-type Basis = (Option<String>, Vec<String>);
+type Basis = (Option<String>, Nodes);
 
 #[derive(Debug)]
 struct Reading {
@@ -31,6 +32,7 @@ struct Reading {
     guests: Option<io::Result<GuestFacts>>,
     interfaces: Option<BTreeSet<String>>,
     may_run_task: bool,
+    ha: Standing,
 }
 
 #[derive(Debug, Default)]
@@ -72,7 +74,7 @@ impl GuestTableReader {
         if let Some(reading) = self.job.collect() {
             self.accept(reading, &env.state.hostname);
         }
-        let basis = (stamp.cloned(), reported_nodes(&env.state));
+        let basis = (stamp.cloned(), Nodes::new(&env.state));
         if self.seen.as_ref().is_none_or(|(seen, _)| *seen != basis) {
             self.seen = Some((basis.clone(), Instant::now()));
         }
@@ -92,6 +94,7 @@ impl GuestTableReader {
                 guests: nodes.map(|nodes| read_guests(&host, &nodes)),
                 interfaces: host.inspector.interface_names(),
                 may_run_task: host.guests.may_run_task(),
+                ha: Standing::read(&host.ha.files()),
             }
         });
     }
@@ -106,14 +109,16 @@ impl GuestTableReader {
         read.1 != basis.1 || read.0 != basis.0 && may_read
     }
 
-    fn accept(&mut self, Reading { guests, interfaces, may_run_task }: Reading, own: &str) {
+    fn accept(&mut self, Reading { guests, interfaces, may_run_task, ha }: Reading, own: &str) {
         if let Some(guests) = guests {
             self.guests = guests.ok();
         }
         self.report =
             self.guests.as_ref().map(|it| GuestReport { interfaces, ..it.report.clone() });
         let before = std::mem::take(&mut self.unheld_since);
-        let Some(own) = self.report.as_mut().and_then(|it| it.nodes.get_mut(own)) else { return };
+        let Some(report) = &mut self.report else { return };
+        report.set_ha(ha);
+        let Some(own) = report.nodes.get_mut(own) else { return };
         own.retain_locks(|id, lock| {
             let key = (id, lock.to_owned());
             let since = before.get(&key).copied().unwrap_or_else(Instant::now);
@@ -145,7 +150,8 @@ mod tests {
         let mut reader = GuestTableReader { guests, ..GuestTableReader::default() };
         let mut reported = Vec::new();
         for may_run_task in [true, true, true, false, true, false, false, false, true] {
-            reader.accept(Reading { guests: None, interfaces: None, may_run_task }, "n1");
+            let ha = Standing::default();
+            reader.accept(Reading { guests: None, interfaces: None, may_run_task, ha }, "n1");
             reported.push(reader.report().unwrap().nodes["n1"].needs.len());
             tokio::time::advance(INTERVAL).await;
         }

@@ -34,7 +34,7 @@ pub fn find_problems(
     scope: &Scope,
 ) -> Vec<Problem> {
     let mut cluster = Cluster::new(config, situation, scope);
-    if let Some(problems) = of_old_disks(&cluster) {
+    if let Some(problems) = of_former_members(&cluster) {
         return problems;
     }
     // A node's own findings and these comparisons explain its absence and its broken links.
@@ -73,11 +73,14 @@ pub fn find_problems(
     problems
 }
 
-/// A cluster whose running nodes are all old system disks gets no advice but to switch them off.
-fn of_old_disks(cluster: &Cluster<'_>) -> Option<Vec<Problem>> {
-    let is_own_disk =
-        |it: &&Problem| it.code == Code::OldSystemDisk && it.subject.component.is_none();
-    let problems: Vec<Problem> = cluster.found.iter().filter(is_own_disk).cloned().collect();
+/// An old system disk and a removed node still have a nodelist. If no other node runs, advice about
+/// that cluster would do harm.
+fn of_former_members(cluster: &Cluster<'_>) -> Option<Vec<Problem>> {
+    let is_about_itself = |it: &&Problem| {
+        matches!(it.code, Code::OldSystemDisk | Code::RemovalUnfinished)
+            && it.subject.component.is_none()
+    };
+    let problems: Vec<Problem> = cluster.found.iter().filter(is_about_itself).cloned().collect();
     let is_old = |name: &str| problems.iter().any(|problem| problem.subject.concerns(name));
     let are_all_old = cluster.running().all(|(member, _)| is_old(member.name()));
     (are_all_old && !problems.is_empty()).then(|| without_symptoms(problems))

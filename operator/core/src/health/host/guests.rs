@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::facts::{HostFacts, Unreadable};
 use crate::reason::code::Code;
+use crate::reason::{Means, STEP};
 use crate::situation::problem::{Problem, Subject, listed};
 
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
@@ -119,14 +120,24 @@ fn unreached(facts: &HostFacts<'_>) -> Option<Problem> {
     let headline = format!("HA has not reached the requested state of {names}");
     let evidence =
         format!("{resource} on {node} should be {requested}, but is in `{}`.", first.reached);
-    let next = if first.has_failed() {
-        format!(
-            "remove the cause that `journalctl -u pve-ha-lrm -n 50` shows on {node}. Then run \
-             `ha-manager set {resource} --state disabled`, and request the state again"
-        )
-    } else {
-        format!("read `ha-manager status; journalctl -u pve-ha-crm -u pve-ha-lrm -n 50` on {node}")
-    };
     let problem = Problem::new(Code::HaStateNotReached, Subject::default(), headline);
-    Some(problem.because(evidence).then(next))
+    let problem = problem.because(evidence);
+    if !first.has_failed() {
+        return Some(problem.then(format!(
+            "read `ha-manager status; journalctl -u pve-ha-crm -u pve-ha-lrm -n 50` on {node}"
+        )));
+    }
+    let cause = format!(
+        "if the cause that `journalctl -u pve-ha-lrm -n 50` shows on {node} still exists, remove it"
+    );
+    Some(match first.reset_command.clone() {
+        Some(command) => problem.then_use(
+            format!("{cause}. Then run {STEP}, which leaves a running guest alone"),
+            [Means::Shell { command, nodes: Vec::new() }],
+        ),
+        None => problem.then(format!(
+            "{cause}. Then remove {resource} from HA in the web interface, without purging it. Add it \
+             again with the same settings once `ha-manager status` no longer lists it"
+        )),
+    })
 }

@@ -1,7 +1,9 @@
 //! Finds what a start needs in a guest's configuration. Snapshots and unused disks do not count.
 
 use crate::pve::guest_config::{GuestConfig, VOLUME_KEYS, option, options, without_number};
+use crate::pve::history::guest::keys;
 use crate::pve::node_settings::SettingKind;
+use crate::pve::schema::{Unknown, is_among};
 
 /// One thing outside its configuration that a guest uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,6 +48,8 @@ pub(super) fn uses(config: &GuestConfig) -> Vec<Use<'_>> {
                 found.extend(first_of(&["", "path"]).filter(|it| *it != "socket").map(Use::Host));
             }
             "cicustom" => found.extend(options(value).filter_map(|(_, it)| volume(it, value))),
+            "args" => found.push(Use::Host("what the key `args` names")),
+            "lxc.mount.entry" => found.push(Use::Host("the source of an `lxc.mount.entry`")),
             "unused" | "fleecing-images" => {}
             key if VOLUME_KEYS.contains(&key) => {
                 found.extend(first_of(&["", "file", "volume"]).and_then(|it| volume(it, value)));
@@ -54,6 +58,20 @@ pub(super) fn uses(config: &GuestConfig) -> Vec<Use<'_>> {
         }
     }
     found
+}
+
+/// A key that may need something of the node, or a value that may keep the guest from starting.
+pub(super) fn unknown_in(config: &GuestConfig) -> Option<Unknown<'_>> {
+    const LOCKS: &str = "backup clone create destroyed disk fstrim import migrate mounted rollback \
+        snapshot snapshot-delete suspended suspending";
+    config.settings().find_map(|(key, value)| {
+        let values = match key {
+            "lock" => LOCKS,
+            "template" => "0 1",
+            _ => return (!keys::is_known(key)).then_some(Unknown::Key(key)),
+        };
+        (!is_among(value, values)).then_some(Unknown::Value(key))
+    })
 }
 
 /// `value` is the whole line, with the volume's options.

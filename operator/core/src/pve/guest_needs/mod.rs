@@ -4,6 +4,7 @@
 mod config;
 mod placement;
 mod report;
+mod rules;
 
 pub use placement::{NamedNodes, Placement, PlacementFiles};
 pub use report::{GuestReport, Need, NeedKind, NodeGuests};

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::config::{Use, uses};
+use super::config::{Use, unknown_in, uses};
 use super::report::{Need, NeedKind, NodeGuests};
+use super::rules::{Rule, RuleFiles};
 use crate::pve::guest_config::{GuestConfig, option};
 use crate::pve::node_settings::SettingKind;
 use crate::pve::references::{ReferenceKind, named_nodes};
+use crate::pve::schema::{HA_RESOURCES, MAPPINGS, REPLICATION, STORAGES};
 use crate::pve::sections::{Section, sections};
 
 /// Proxmox VE has this storage even if storage.cfg lacks it.
@@ -24,6 +26,8 @@ pub struct PlacementFiles {
     pub references: BTreeMap<ReferenceKind, String>,
     /// The files of [`Self::MAPPINGS`].
     pub mappings: BTreeMap<SettingKind, String>,
+    /// The names in the nodelist.
+    pub nodes: BTreeSet<String>,
 }
 
 impl PlacementFiles {
@@ -56,7 +60,9 @@ pub struct Placement<'a> {
     resources: BTreeMap<u32, Section<'a>>,
     /// Both ends of each guest's replication jobs.
     replicas: BTreeMap<u32, BTreeSet<&'a str>>,
-    rules: Vec<(Need, BTreeSet<u32>)>,
+    /// The guests whose replication job has something unknown.
+    unknown_jobs: BTreeMap<u32, Need>,
+    rules: Vec<Rule>,
 }
 
 impl<'a> Placement<'a> {
@@ -67,13 +73,19 @@ impl<'a> Placement<'a> {
         let resources = files.sections(ReferenceKind::HaResource);
         let resources = resources.filter(|it| it.value("state") != Some("ignored"));
         let resources = resources.filter_map(|it| Some((it.name.parse().ok()?, it))).collect();
-        let mut rules = rules(files);
-        rules.extend(groups(files, &resources));
+        let of_ha = RuleFiles {
+            rules: files.sections(ReferenceKind::HaRule).collect(),
+            groups: files.sections(ReferenceKind::HaGroup).collect(),
+            resources: &resources,
+            nodes: &files.nodes,
+        };
+        let rules = of_ha.rules();
         Self {
             files,
             storages: storages.map(|section| (section.name, section)).collect(),
             resources,
             replicas: replicas(files),
+            unknown_jobs: unknown_jobs(files),
             rules,
         }
     }
@@ -97,12 +109,43 @@ impl<'a> Placement<'a> {
             guests.add_need(Need::new(NeedKind::Lock, lock), id);
         }
         if guests.started_by_ha.contains(&id) {
-            for (rule, _) in self.rules.iter().filter(|(_, members)| members.contains(&id)) {
-                guests.add_need(rule.clone(), id);
+            for rule in self.rules.iter().filter(|rule| rule.guests.contains(&id)) {
+                guests.add_need(rule.need.clone(), id);
             }
         }
-        for need in uses(config).into_iter().flat_map(|used| self.needs(id, used)).flatten() {
+        let uses = uses(config);
+        if let Some(need) = self.unknown(id, config, &uses) {
             guests.add_need(need, id);
+        }
+        for need in uses.into_iter().flat_map(|used| self.needs(id, used)).flatten() {
+            guests.add_need(need, id);
+        }
+    }
+
+    /// The first unknown thing among the entries that decide whether and where HA starts a guest.
+    fn unknown(&self, id: u32, config: &GuestConfig, uses: &[Use<'_>]) -> Option<Need> {
+        let resource = self.resources.get(&id)?;
+        if let Some(unknown) = HA_RESOURCES.unknown_in(resource) {
+            return Some(Need::unknown("an HA resource", unknown));
+        }
+        if let Some(unknown) = unknown_in(config) {
+            return Some(Need::unknown("a guest's configuration", unknown));
+        }
+        let of_job = self.unknown_jobs.get(&id).cloned();
+        of_job.or_else(|| uses.iter().find_map(|used| self.unknown_in_use(*used)))
+    }
+
+    fn unknown_in_use(&self, used: Use<'_>) -> Option<Need> {
+        match used {
+            Use::Disk { storage, .. } | Use::File { storage, .. } | Use::Generated { storage } => {
+                let unknown = STORAGES.unknown_in(self.storages.get(storage)?)?;
+                Some(Need::unknown(format_args!("the storage {storage}"), unknown))
+            }
+            Use::Mapping(kind, name) => {
+                let unknown = MAPPINGS.unknown_in(&self.mapping_section(kind, name))?;
+                Some(Need::unknown(format_args!("the resource mapping {name}"), unknown))
+            }
+            Use::Host(_) | Use::Bridge(_) => None,
         }
     }
 
@@ -145,13 +188,24 @@ impl<'a> Placement<'a> {
     }
 
     /// A mapping's section has no type, so its first line is only its name.
-    fn mapping(&self, kind: SettingKind, name: &str) -> Need {
+    fn mapping_section(&self, kind: SettingKind, name: &str) -> Section<'a> {
         let text = self.files.mappings.get(&kind).map_or("", String::as_str);
         let section = text.lines().skip_while(|line| line.trim_end() != name).skip(1);
         let lines = section.take_while(|line| line.starts_with(char::is_whitespace));
-        let nodes = lines.filter_map(|line| option(line.trim().strip_prefix("map ")?, "node"));
-        Need::new(NeedKind::Mapping, name).on(nodes.collect::<BTreeSet<_>>())
+        Section { kind: "", name: "", lines: lines.collect() }
     }
+
+    fn mapping(&self, kind: SettingKind, name: &str) -> Need {
+        let section = self.mapping_section(kind, name);
+        let maps = section.properties().filter(|(key, _, _)| *key == "map");
+        let nodes: BTreeSet<&str> = maps.filter_map(|(_, map, _)| option(map, "node")).collect();
+        Need::new(NeedKind::Mapping, name).on(nodes)
+    }
+}
+
+/// The guest of a replication job such as `100-0`.
+fn replicated_guest(job: &Section<'_>) -> Option<u32> {
+    job.name.split('-').next()?.parse().ok()
 }
 
 /// A job changes its direction when its guest moves to the target, so either end may have the replica.
@@ -159,54 +213,17 @@ fn replicas(files: &PlacementFiles) -> BTreeMap<u32, BTreeSet<&str>> {
     let mut replicas: BTreeMap<u32, BTreeSet<&str>> = BTreeMap::new();
     let jobs = files.sections(ReferenceKind::ReplicationJob);
     for job in jobs.filter(|job| !job.flag("disable") && job.value("remove_job").is_none()) {
-        let Some(Ok(id)) = job.name.split('-').next().map(str::parse) else { continue };
+        let Some(id) = replicated_guest(&job) else { continue };
         let ends = ["source", "target"].into_iter().filter_map(|key| job.value(key));
         replicas.entry(id).or_default().extend(ends);
     }
     replicas
 }
 
-/// The enabled rules with their guests. HA applies a guest's rules to all that are kept together with it.
-fn rules(files: &PlacementFiles) -> Vec<(Need, BTreeSet<u32>)> {
-    let mut rules = Vec::new();
-    let mut together = Vec::new();
-    for rule in files.sections(ReferenceKind::HaRule).filter(|rule| !rule.flag("disable")) {
-        let resources = rule.value("resources").unwrap_or_default().split([',', ';', ' ']);
-        let members: BTreeSet<u32> =
-            resources.filter_map(|it| it.rsplit(':').next()?.parse().ok()).collect();
-        match (rule.kind, rule.value("affinity")) {
-            ("node-affinity", _) => rules.push((node_rule(&rule, "strict"), members)),
-            ("resource-affinity", Some("positive")) => together.push(members),
-            ("resource-affinity", Some("negative")) => {
-                rules.push((Need::new(NeedKind::SeparationRule, rule.name), members));
-            }
-            _ => rules.push((Need::new(NeedKind::Unknown, ""), members)),
-        }
-    }
-    for (_, members) in &mut rules {
-        while let Some(more) =
-            together.iter().find(|it| !it.is_disjoint(members) && !it.is_subset(members))
-        {
-            members.extend(more);
-        }
-    }
-    rules
-}
-
-/// The groups of Proxmox VE 8, with their guests.
-fn groups(
-    files: &PlacementFiles,
-    resources: &BTreeMap<u32, Section<'_>>,
-) -> Vec<(Need, BTreeSet<u32>)> {
-    let with_members = |group: Section<'_>| {
-        let members = resources.iter().filter(|(_, it)| it.value("group") == Some(group.name));
-        (node_rule(&group, "restricted"), members.map(|(id, _)| *id).collect())
+fn unknown_jobs(files: &PlacementFiles) -> BTreeMap<u32, Need> {
+    let unknown = |job: Section<'_>| {
+        let need = Need::unknown("a replication job", REPLICATION.unknown_in(&job)?);
+        Some((replicated_guest(&job)?, need))
     };
-    files.sections(ReferenceKind::HaGroup).map(with_members).collect()
-}
-
-fn node_rule(section: &Section<'_>, strict_key: &str) -> Need {
-    let is_strict = section.flag(strict_key);
-    let kind = if is_strict { NeedKind::StrictRule } else { NeedKind::PreferenceRule };
-    Need::new(kind, section.name).on(section.nodes())
+    files.sections(ReferenceKind::ReplicationJob).filter_map(unknown).collect()
 }

@@ -1,11 +1,15 @@
 //! One agent's part of the table of guests.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crate::pve::ha::Standing;
+use crate::pve::schema::Unknown;
 
 /// The kinds of needs. If a report is too long, the last ones are left out first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NeedKind {
-    /// The guest has needs that the report had no room for, or its file could not be read.
+    /// What the guest needs is not known. The name says why, or is empty if the report had no room.
     Unknown,
     /// The configuration has a lock that no task holds.
     Lock,
@@ -43,6 +47,15 @@ impl Need {
         Self { kind, name: name.to_owned(), nodes: Vec::new() }
     }
 
+    pub(super) fn unknown(entry: impl fmt::Display, unknown: Unknown<'_>) -> Self {
+        Self::new(NeedKind::Unknown, &format!("{entry} has {unknown}"))
+    }
+
+    pub(super) fn of_dropped_rule(name: &str) -> Self {
+        let why = format!("HA may drop the rule {name}, which contradicts another or the nodelist");
+        Self::new(NeedKind::Unknown, &why)
+    }
+
     pub(super) fn on<'a>(self, nodes: impl IntoIterator<Item = &'a str>) -> Self {
         Self { nodes: nodes.into_iter().map(str::to_owned).collect(), ..self }
     }
@@ -52,6 +65,11 @@ impl Need {
     fn is_reportable(&self) -> bool {
         let has_short_nodes = self.nodes.iter().all(|node| node.len() <= 72);
         self.name.len() <= 256 && self.nodes.len() <= 64 && has_short_nodes
+    }
+
+    /// The listed nodes, without their priorities.
+    pub(super) fn node_names(&self) -> impl Iterator<Item = &str> {
+        self.nodes.iter().filter_map(|entry| entry.split(':').next())
     }
 
     /// The priority of a listed node.
@@ -84,7 +102,7 @@ impl NodeGuests {
     /// Adds a guest whose configuration could not be read.
     pub fn add_unread(&mut self, id: u32) {
         self.guests.insert(id);
-        self.add_need(Need::new(NeedKind::Unknown, ""), id);
+        self.add_need(Need::new(NeedKind::Unknown, "a guest's configuration cannot be read"), id);
     }
 
     pub(super) fn add_need(&mut self, need: Need, id: u32) {
@@ -109,6 +127,8 @@ pub struct GuestReport {
     pub interfaces: Option<BTreeSet<String>>,
     /// The guests by the name of their node. Those of a node without an entry are unknown.
     pub nodes: BTreeMap<String, NodeGuests>,
+    /// What HA's status says about those guests, and about all nodes.
+    pub ha: Standing,
 }
 
 impl GuestReport {
@@ -118,6 +138,14 @@ impl GuestReport {
     pub const MOST_NEEDS: usize = 255;
     /// The most guest IDs that those needs list together.
     pub const MOST_MENTIONS: usize = 16_384;
+
+    /// Takes from HA's status what concerns the reported guests.
+    pub fn set_ha(&mut self, mut ha: Standing) {
+        let is_reported = |id: &u32| self.nodes.values().any(|node| node.guests.contains(id));
+        ha.frozen.retain(is_reported);
+        ha.failed.retain(is_reported);
+        self.ha = ha;
+    }
 
     /// Adds a node if its guests fit into the report. Needs that do not fit become unknown.
     pub fn add(&mut self, node: &str, mut guests: NodeGuests) {

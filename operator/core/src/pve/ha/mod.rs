@@ -1,17 +1,19 @@
 //! Reads the state of Proxmox VE's high availability (HA) from its files in /etc/pve: whether a
 //! host has an open watchdog, and whether HA is disarmed.
 //!
-//! The file formats are those of pve-ha-manager 5.2.0 (pve.md 7). Decisions about changes are made
+//! The file formats are those of pve-ha-manager 5.2.8 (pve.md 7). Decisions about changes are made
 //! in [`crate::guard`] and [`crate::plan`](mod@crate::plan).
 //!
 //! Both daemons write a timestamp every few seconds. Only its age is used, so the result stays the
 //! same while they run.
 
+mod standing;
 mod state;
 mod status;
 mod unreached;
 
 pub use crate::conf::stall::MAX_STALL_MILLIS;
+pub use standing::Standing;
 pub use state::{Arming, DisarmObstacle, Evacuation, HaFiles, HaState};
 use status::Status;
 #[doc(hidden)]

@@ -1,7 +1,7 @@
 //! The status files of pve-ha-manager's two daemons: the CRM's `manager_status` and an LRM's
 //! `lrm_status`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
@@ -144,8 +144,7 @@ impl<'a> Status<'a> {
         let queued = commands
             .filter_map(|line| line.strip_suffix(node.as_str())?.strip_suffix("-node-maintenance "))
             .next_back();
-        let is_requested =
-            self.manager.node_request.get(node).is_some_and(|it| it.contains_key("maintenance"));
+        let is_requested = self.is_maintenance_requested(node);
         let has_arrival = services.values().any(|it| it.target.as_ref() == Some(node));
         Evacuation {
             is_unsettled: has_arrival || self.node_state(node) == Some("maintenance"),
@@ -177,6 +176,25 @@ impl<'a> Status<'a> {
     pub fn service(&self, resource: &str) -> Option<(&str, &str)> {
         let service = self.manager.service_status.get(resource)?;
         Some((service.node.as_deref()?, &service.state))
+    }
+
+    /// The guests whose resource is in this state.
+    pub fn guests_in(&self, state: &str) -> BTreeSet<u32> {
+        let services = self.manager.service_status.iter().filter(|(_, it)| it.state == state);
+        services.filter_map(|(resource, _)| resource.rsplit(':').next()?.parse().ok()).collect()
+    }
+
+    /// The nodes that are in maintenance mode, or for which it is requested.
+    pub fn nodes_in_maintenance(&self) -> BTreeSet<String> {
+        let nodes = self.manager.node_status.iter();
+        let in_mode = |(node, state): &(&String, &String)| {
+            *state == "maintenance" || self.is_maintenance_requested(node)
+        };
+        nodes.filter(in_mode).map(|(node, _)| node.clone()).collect()
+    }
+
+    fn is_maintenance_requested(&self, node: &str) -> bool {
+        self.manager.node_request.get(node).is_some_and(|it| it.contains_key("maintenance"))
     }
 
     fn lrm_exits(&self) -> bool {

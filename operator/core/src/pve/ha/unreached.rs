@@ -1,8 +1,16 @@
 //! The HA resources that are not in the state that ha/resources.cfg requests.
 
+use percent_encoding::percent_decode_str;
+
 use super::state::{Arming, HaFiles};
 use super::status::Status;
-use crate::pve::sections::sections;
+use crate::pve::schema::HA_RESOURCES;
+use crate::pve::sections::{Section, sections};
+
+/// The CRM forgets a removed resource in its next round, and a round takes 10 s.
+const FORGOTTEN_AFTER_SECS: u32 = 25;
+/// A longer command would be cut off in the status.
+const LONGEST_COMMAND: usize = 700;
 
 /// An HA resource that is not in its requested state.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -16,6 +24,8 @@ pub struct Unreached {
     pub requested: String,
     /// The state in the CRM's status.
     pub reached: String,
+    /// The command that takes it out of the state `error`. `None` if its settings do not fit into one.
+    pub reset_command: Option<String>,
 }
 
 impl Unreached {
@@ -26,10 +36,10 @@ impl Unreached {
     }
 }
 
-/// Compares the CRM's status with the text of ha/resources.cfg. A migration may take hours, and HA that
-/// is frozen or disarmed was told to wait.
+/// Compares the CRM's status with the texts of ha/resources.cfg and ha/rules.cfg. A migration may take
+/// hours, and HA that is frozen or disarmed was told to wait.
 #[must_use]
-pub fn unreached(files: &HaFiles, resources: &str) -> Vec<Unreached> {
+pub fn unreached(files: &HaFiles, resources: &str, rules: &str) -> Vec<Unreached> {
     let status = Status::parse(files).filter(|status| status.arming() == Some(Arming::Armed));
     let Some(status) = status else { return Vec::new() };
     let mut found = Vec::new();
@@ -44,8 +54,62 @@ pub fn unreached(files: &HaFiles, resources: &str) -> Vec<Unreached> {
         let Some((node, reached)) = status.service(&resource) else { continue };
         if ![goal, "migrate", "relocate", "freeze"].contains(&reached) {
             let [node, requested, reached] = [node, requested, reached].map(str::to_owned);
-            found.push(Unreached { resource, node, requested, reached });
+            let reset_command = reset_command(&section, &resource, rules);
+            found.push(Unreached { resource, node, requested, reached, reset_command });
         }
     }
     found
+}
+
+/// Removes the resource and adds it again. The only state that Proxmox VE accepts in `error` is
+/// `disabled`, which shuts a running guest down.
+fn reset_command(section: &Section<'_>, resource: &str, rules: &str) -> Option<String> {
+    if HA_RESOURCES.unknown_in(section).is_some() {
+        return None;
+    }
+    let mut add = vec!["ha-manager".to_owned(), "add".to_owned(), resource.to_owned()];
+    for (key, value, _) in section.properties() {
+        let value = if value.is_empty() { "1" } else { value };
+        add.extend([
+            format!("--{key}"),
+            percent_decode_str(value).decode_utf8().ok()?.into_owned(),
+        ]);
+    }
+    // By default a removal also takes the resource out of its rules. Versions without rules lack the option.
+    let keep_rules: &[&str] = if rules.contains(resource) { &["--purge", "0"] } else { &[] };
+    let remove =
+        shlex::try_join([&["ha-manager", "remove", resource], keep_rules].concat()).ok()?;
+    let add = shlex::try_join(add.iter().map(String::as_str)).ok()?;
+    let command = format!("{remove} && sleep {FORGOTTEN_AFTER_SECS} && {add}");
+    let is_printable = !command.contains(|it: char| it.is_control() || it == '`');
+    (is_printable && command.len() <= LONGEST_COMMAND).then_some(command)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn command(settings: &str, rules: &str) -> Option<String> {
+        let status = r#"{"service_status":{"vm:100":{"node":"n2","state":"error"}}}"#;
+        let files = HaFiles { manager_status: Some(status.to_owned()), ..HaFiles::default() };
+        unreached(&files, &format!("vm: 100\n{settings}"), rules).remove(0).reset_command
+    }
+
+    #[test]
+    fn a_resource_leaves_the_state_error_with_its_settings_and_its_rules() {
+        let settings = "\tcomment the $(web)%3A one\n\tmax_restart 3\n\tstate started\n";
+        assert_eq!(
+            command(settings, "node-affinity: r\n\tresources vm:100\n").unwrap(),
+            "ha-manager remove vm:100 --purge 0 && sleep 25 && ha-manager add vm:100 --comment \
+             'the $(web): one' --max_restart 3 --state started"
+        );
+    }
+
+    #[test]
+    fn there_is_no_command_that_would_lose_a_setting() {
+        let long = format!("\tcomment {}\n", "a".repeat(700));
+        for settings in ["\tnew-key 1\n", "\tcomment a%0Ab\n", &long] {
+            assert_eq!(command(settings, ""), None, "{settings}");
+        }
+    }
 }

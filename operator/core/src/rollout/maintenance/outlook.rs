@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::pve::guest_needs::NeedKind;
-use crate::situation::guest_table::{Fate, GuestTable, Recovery, named_guests};
+use crate::situation::guest_table::{Fate, GuestTable, Halt, Recovery, named_guests};
 
 /// The running guests of one node, by what starts them after a reboot.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -58,7 +58,14 @@ fn unmovable(Fate { recovery, guests }: Fate<'_>) -> Option<Unmovable> {
             why.need.kind != NeedKind::LocalDisk,
         ),
         Recovery::Uncertain(why) => (format!("HA may fail to move {named}, because {why}"), false),
-        Recovery::Unmanaged | Recovery::On(_) => return None,
+        Recovery::NotKnown(why) => {
+            (format!("it is not known whether HA moves {named}, because {why}"), false)
+        }
+        // HA is disarmed or an LRM restarts. The maintenance has its own checks for both.
+        Recovery::Halted(Halt::Frozen) | Recovery::Unmanaged | Recovery::On(_) => return None,
+        Recovery::Halted(why) | Recovery::MayHalt(why) => {
+            (format!("HA may fail to move {named}, because {why}"), false)
+        }
     };
     Some(Unmovable { guests, message, is_certain })
 }

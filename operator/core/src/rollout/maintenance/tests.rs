@@ -85,7 +85,8 @@ impl Case {
             needs: needs.iter().map(|need| (need.clone(), [102].into())).collect(),
             ..guest_needs::NodeGuests::default()
         };
-        let report = GuestReport { interfaces: None, nodes: [("n1".to_owned(), guests)].into() };
+        let report =
+            GuestReport { nodes: [("n1".to_owned(), guests)].into(), ..GuestReport::default() };
         let health = HostHealth { guests: Some(report), ..HostHealth::default() };
         let reports = [("n1".parse().unwrap(), health)].into();
         case.maintenance.comeback.table = GuestTable::new(&case.world.observed, &reports);

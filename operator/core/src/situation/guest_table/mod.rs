@@ -9,6 +9,6 @@ mod table;
 mod tests;
 mod wording;
 
-pub use recovery::{Fate, Recovery};
+pub use recovery::{Fate, Halt, Recovery};
 pub use table::{Guest, GuestTable, Hindrance};
 pub use wording::{guest_ids, named_guests};

@@ -16,12 +16,33 @@ use crate::situation::problem::listed;
 pub enum Recovery<'a> {
     /// No node that HA would choose can start it.
     Impossible(Hindrance<'a>),
+    /// HA's own state keeps it down.
+    Halted(Halt<'a>),
     /// HA does not keep it running.
     Unmanaged,
+    /// A file or a report has something that is not understood.
+    NotKnown(String),
+    /// HA's own state may keep it down.
+    MayHalt(Halt<'a>),
     /// HA may choose a node that cannot start it.
     Uncertain(Hindrance<'a>),
     /// HA chooses one of these nodes, and each can start it.
     On(Vec<&'a str>),
+}
+
+/// A state of HA in which it does not recover a guest that another node could start.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Halt<'a> {
+    /// The guest is in the state `freeze`.
+    Frozen,
+    /// The guest is in the state `error`.
+    Failed,
+    /// These nodes are in maintenance mode, and the guest has no others.
+    InMaintenance(Vec<&'a str>),
+    /// HA chooses a node without looking at its LRM, and these have none.
+    WithoutLrm(Vec<&'a str>),
+    /// No CRM is the master.
+    WithoutMaster,
 }
 
 /// The guests with the same prediction.
@@ -37,22 +58,57 @@ impl<'a> Guest<'a> {
     /// What HA does if only these nodes remain. They have quorum, and HA is armed.
     #[must_use]
     pub fn recovery(&self, remaining: &[&'a str]) -> Recovery<'a> {
+        let ha = &self.table.ha;
+        // A need that only had no room in the report leaves it certain whether HA has the guest.
+        let unknown = self.rules(NeedKind::Unknown).max();
+        if let Some(need) = unknown.filter(|it| self.is_started_by_ha() || !it.name.is_empty()) {
+            return Recovery::NotKnown(self.hindrance(need, false).to_string());
+        }
         if !self.is_started_by_ha() {
             return Recovery::Unmanaged;
         }
-        let choices = match self.choices(remaining) {
-            Ok(choices) => choices,
-            Err(rule) => return Recovery::Impossible(self.hindrance(rule, true)),
-        };
+        if let Some(why) = &ha.unknown {
+            return Recovery::NotKnown(why.clone());
+        }
+        if ha.frozen.contains(&self.id) {
+            return Recovery::Halted(Halt::Frozen);
+        }
+        if ha.failed.contains(&self.id) {
+            return Recovery::Halted(Halt::Failed);
+        }
+        let (in_maintenance, online): (Vec<&str>, Vec<&str>) =
+            remaining.iter().partition(|node| ha.in_maintenance.contains(**node));
+        match (self.choices(&online), self.choices(remaining)) {
+            (Ok(choices), _) if !choices.is_empty() || in_maintenance.is_empty() => {
+                self.recovery_on(choices, remaining)
+            }
+            (Err(rule), Err(_)) => Recovery::Impossible(self.hindrance(rule, true)),
+            (Ok(_) | Err(_), _) => Recovery::Halted(Halt::InMaintenance(in_maintenance)),
+        }
+    }
+
+    /// What becomes of it if HA takes one of these nodes.
+    fn recovery_on(&self, choices: Vec<&'a str>, remaining: &[&str]) -> Recovery<'a> {
         let hindrances: Vec<_> = choices.iter().filter_map(|it| self.hindrance_on(it)).collect();
         let certain = hindrances.iter().filter(|it| it.is_certain).count();
-        match hindrances.first() {
-            Some(first) if certain == choices.len() => Recovery::Impossible(*first),
-            Some(first) => Recovery::Uncertain(*first),
-            None => match self.contested_rule(remaining, choices.len()) {
-                Some(rule) => Recovery::Uncertain(self.hindrance(rule, false)),
-                None => Recovery::On(choices),
-            },
+        if let Some(first) = hindrances.first() {
+            let is_impossible = certain == choices.len();
+            return if is_impossible {
+                Recovery::Impossible(*first)
+            } else {
+                Recovery::Uncertain(*first)
+            };
+        }
+        if let Some(rule) = self.contested_rule(remaining, choices.len()) {
+            return Recovery::Uncertain(self.hindrance(rule, false));
+        }
+        let mut without_lrm = choices.clone();
+        without_lrm.retain(|node| self.table.without_lrm.contains(*node));
+        match without_lrm.len() {
+            0 if self.table.lacks_master => Recovery::MayHalt(Halt::WithoutMaster),
+            0 => Recovery::On(choices),
+            all if all == choices.len() => Recovery::Halted(Halt::WithoutLrm(without_lrm)),
+            _some => Recovery::MayHalt(Halt::WithoutLrm(without_lrm)),
         }
     }
 
@@ -110,6 +166,11 @@ impl fmt::Display for Fate<'_> {
         let guests = named_guests(&self.guests);
         match &self.recovery {
             Recovery::Impossible(why) => write!(f, "HA cannot recover {guests}, because {why}"),
+            Recovery::Halted(why) => write!(f, "HA cannot recover {guests}, because {why}"),
+            Recovery::NotKnown(why) => {
+                write!(f, "It is not known whether HA recovers {guests}, because {why}")
+            }
+            Recovery::MayHalt(why) => write!(f, "HA may fail to recover {guests}, because {why}"),
             Recovery::Unmanaged => {
                 write!(f, "HA does not start {guests}, which it does not manage or keeps stopped")
             }
@@ -118,6 +179,21 @@ impl fmt::Display for Fate<'_> {
                 write!(f, "HA recovers {guests} on one of {}", listed(nodes))
             }
             Recovery::On(nodes) => write!(f, "HA recovers {guests} on {}", listed(nodes)),
+        }
+    }
+}
+
+/// A clause that fits one guest or several.
+impl fmt::Display for Halt<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Frozen => write!(f, "a guest in the state `freeze` stays on its node"),
+            Self::Failed => write!(f, "a guest in the state `error` stays on its node"),
+            Self::InMaintenance(nodes) => {
+                write!(f, "HA's maintenance mode is on for {}", listed(nodes))
+            }
+            Self::WithoutLrm(nodes) => write!(f, "pve-ha-lrm does not run on {}", listed(nodes)),
+            Self::WithoutMaster => write!(f, "no CRM is the master"),
         }
     }
 }

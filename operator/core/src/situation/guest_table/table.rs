@@ -5,9 +5,15 @@ use std::fmt;
 
 use crate::ids::HostName;
 use crate::pve::guest_needs::{Need, NeedKind, NodeGuests};
+use crate::pve::ha::{DisarmObstacle, Standing};
+use crate::pve::schema::is_among;
 use crate::situation::freshness::Freshness;
 use crate::situation::host_health::HostHealth;
-use crate::situation::observed::ObservedCluster;
+use crate::situation::observed::{HostView, ObservedCluster};
+
+/// A guest with any other lock does not start after its recovery.
+const LOCKS_THAT_HA_REMOVES: &str =
+    "backup clone migrate mounted rollback snapshot snapshot-delete suspended suspending";
 
 /// The guests of a cluster, from the current reports.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -15,6 +21,11 @@ pub struct GuestTable {
     nodes: BTreeMap<String, NodeGuests>,
     interfaces: BTreeMap<String, BTreeSet<String>>,
     running: BTreeMap<String, BTreeSet<u32>>,
+    /// HA's status, as the nodes with quorum have reported it.
+    pub(super) ha: Standing,
+    /// The nodes on which pve-ha-lrm does not run.
+    pub(super) without_lrm: BTreeSet<String>,
+    pub(super) lacks_master: bool,
 }
 
 /// One row of the table.
@@ -53,6 +64,9 @@ impl GuestTable {
         for (view, health) in current {
             let own = &view.hostname;
             table.running.extend(health.running_guests.clone().map(|it| (own.clone(), it)));
+            if view.quorate {
+                table.add_ha(view, health);
+            }
             let Some(report) = &health.guests else { continue };
             table.interfaces.extend(report.interfaces.clone().map(|it| (own.clone(), it)));
             for (node, guests) in &report.nodes {
@@ -63,6 +77,25 @@ impl GuestTable {
             }
         }
         table
+    }
+
+    fn add_ha(&mut self, view: &HostView, health: &HostHealth) {
+        match view.fitness.disarm_obstacle {
+            Some(DisarmObstacle::LrmStopped) => _ = self.without_lrm.insert(view.hostname.clone()),
+            Some(DisarmObstacle::CrmStopped) => self.lacks_master = true,
+            Some(DisarmObstacle::ResourcesBusy) | None => {}
+        }
+        let Some(report) = &health.guests else { return };
+        let Standing { in_maintenance, frozen, failed, unknown } = report.ha.clone();
+        self.ha.in_maintenance.extend(in_maintenance);
+        self.ha.frozen.extend(frozen);
+        self.ha.failed.extend(failed);
+        self.ha.unknown = self.ha.unknown.take().or(unknown);
+    }
+
+    /// The nodes that are in HA's maintenance mode.
+    pub(crate) const fn in_ha_maintenance(&self) -> &BTreeSet<String> {
+        &self.ha.in_maintenance
     }
 
     /// The guests of a node, by ID. `None` if they are unknown, as with an older agent.
@@ -132,8 +165,8 @@ impl<'a> Guest<'a> {
         let is_listed = need.priority(node).is_some();
         match need.kind {
             NeedKind::Unknown => None,
-            // HA removes the lock of a guest that it recovers.
-            NeedKind::Lock => Some(!is_own),
+            NeedKind::Lock if is_own => Some(false),
+            NeedKind::Lock => is_among(&need.name, LOCKS_THAT_HA_REMOVES).then_some(true),
             NeedKind::StrictRule | NeedKind::PreferenceRule | NeedKind::SeparationRule => {
                 Some(true)
             }
@@ -151,7 +184,10 @@ impl fmt::Display for Hindrance<'_> {
         let Self { need: Need { kind, name, nodes }, node, is_certain } = self;
         let lacks = if *is_certain { "lacks" } else { "may lack" };
         match kind {
-            NeedKind::Unknown => write!(f, "the agent has not reported every need"),
+            NeedKind::Unknown if name.is_empty() => {
+                write!(f, "the agent has not reported every need")
+            }
+            NeedKind::Unknown => f.write_str(name),
             NeedKind::Lock => write!(f, "no task holds the lock `{name}`"),
             NeedKind::StrictRule | NeedKind::PreferenceRule => {
                 write!(f, "the HA rule {name} allows only {}", nodes.join(", "))

@@ -1,9 +1,12 @@
 use std::collections::BTreeMap;
 
+use serde_json::{Value, json};
+
 use super::{GuestTable, named_guests};
 use crate::plan::tests::world::World;
 use crate::pve::guest_config::GuestConfig;
 use crate::pve::guest_needs::{GuestReport, NeedKind, NodeGuests, Placement, PlacementFiles};
+use crate::pve::ha::{HaFiles, Standing};
 use crate::pve::node_settings::SettingKind;
 use crate::pve::references::ReferenceKind;
 use crate::situation::host_health::HostHealth;
@@ -11,7 +14,7 @@ use crate::situation::host_health::HostHealth;
 const STORAGES: &str = "lvmthin: thin\n\nzfspool: tank\n\nnfs: nas\n\nrbd: pair\n\tnodes n1,n2\n\n\
                         nfs: off\n\tdisable\n";
 const MAPPINGS: &str = "gpu\n\tmap id=10de:1,node=n1,path=0000:01:00\n\tmap node=n2,path=0000:02:00\n\n\
-                        other\n\tmap node=n3,path=0000:02:00\n";
+                        other\n\tmap node=n3,path=0000:02:00\n\nnew\n\tnew-key 1\n";
 
 /// Three nodes. Guest 100 is on n1, 101 on n2 and 102 on n3. Only n1 and n2 have vmbr1.
 fn table(config: &str, texts: &[(ReferenceKind, &str)]) -> GuestTable {
@@ -22,6 +25,7 @@ fn table(config: &str, texts: &[(ReferenceKind, &str)]) -> GuestTable {
     let files = PlacementFiles {
         references: defaults.iter().chain(texts).map(|(kind, it)| (*kind, (*it).into())).collect(),
         mappings: [(SettingKind::PciMapping, MAPPINGS.to_owned())].into(),
+        nodes: ["n1", "n2", "n3"].map(str::to_owned).into(),
     };
     let mut health = BTreeMap::new();
     for (node, id, config) in [("n1", 100, config), ("n2", 101, ""), ("n3", 102, "")] {
@@ -43,6 +47,7 @@ fn fate(config: &str, texts: &[(ReferenceKind, &str)]) -> String {
 }
 
 const ANYWHERE: &str = "HA recovers guest 100 on one of n2 and n3";
+const NOT_KNOWN: &str = "It is not known whether HA recovers guest 100, because ";
 
 #[test]
 fn a_guest_starts_where_its_disks_bridges_and_devices_are() {
@@ -99,7 +104,7 @@ fn the_rules_of_ha_limit_its_choice() {
         (inherited.to_owned(), "because the HA rule pin allows only n1"),
         (apart.to_owned(), "HA recovers guest 100 on n3"),
         (format!("{apart},vm:102\n"), "too few nodes are free"),
-        (format!("{apart}\n\n{preferred}"), "too few nodes are free"),
+        (preferred.to_owned(), "HA recovers guest 100 on n2"),
     ] {
         let fate = fate("", &[(ReferenceKind::HaRule, &rules)]);
         assert!(fate.ends_with(end), "{rules}: {fate}");
@@ -111,6 +116,148 @@ fn the_rules_of_ha_limit_its_choice() {
     let table = table("", &[(ReferenceKind::HaRule, apart)]);
     let contested = table.fates("n1", &["n3"]).unwrap()[0].to_string();
     assert!(contested.starts_with("HA may fail to recover guest 100"), "{contested}");
+}
+
+#[test]
+fn a_negative_rule_names_the_nodes_to_avoid() {
+    let avoid = |nodes: &str, strict: u8| {
+        let rule = format!(
+            "node-affinity: off\n\taffinity negative\n\tnodes {nodes}\n\tresources vm:100\n\tstrict {strict}\n"
+        );
+        fate("", &[(ReferenceKind::HaRule, &rule)])
+    };
+    assert_eq!([avoid("n3", 1), avoid("n3", 0)], ["HA recovers guest 100 on n2"; 2]);
+    assert_eq!(avoid("n2,n3", 0), ANYWHERE);
+    assert!(avoid("n2,n3", 1).ends_with("because the HA rule off allows only n1"));
+}
+
+#[test]
+fn nothing_is_predicted_from_rules_that_ha_may_drop() {
+    let on = |name: &str, nodes: &str| {
+        format!("node-affinity: {name}\n\tnodes {nodes}\n\tresources vm:100,vm:101\n")
+    };
+    let affinity = |kind: &str, guests: &str| {
+        format!("resource-affinity: {kind}\n\taffinity {kind}\n\tresources vm:100,{guests}\n")
+    };
+    for rules in [
+        [on("a", "n2"), on("b", "n3")],
+        [on("a", "n1,n2,n3"), "\taffinity negative\n".to_owned()],
+        [on("a", "n2:1"), "\taffinity negative\n".to_owned()],
+        [on("a", "n2:1,n3"), affinity("negative", "vm:101")],
+        [on("a", "n2:1,n3"), affinity("positive", "vm:101")],
+        [on("a", "n2"), affinity("negative", "vm:101")],
+        [affinity("positive", "vm:101"), affinity("negative", "vm:101")],
+        [affinity("negative", "vm:101,vm:102,vm:103"), String::new()],
+    ] {
+        let fate = fate("", &[(ReferenceKind::HaRule, &rules.concat())]);
+        assert!(fate.starts_with(NOT_KNOWN) && fate.contains("HA may drop"), "{rules:?}: {fate}");
+    }
+}
+
+#[test]
+fn an_unknown_type_key_or_value_makes_the_recovery_not_known() {
+    use ReferenceKind::{HaGroup, HaResource, HaRule, ReplicationJob, Storage};
+    let disk = "scsi0: nas:100/vm-100-disk-0.raw\n";
+    let in_group = (HaResource, "vm: 100\n\tgroup g\n");
+    for (kind, entry, unknown_value) in [
+        (HaResource, "vm: 100\n", "state paused"),
+        (HaRule, "node-affinity: r\n\tnodes n2\n\tresources vm:100\n", "affinity neutral"),
+        (HaRule, "node-affinity: r\n\tresources vm:100\n", "nodes n2:high"),
+        (HaRule, "resource-affinity: r\n\taffinity negative\n\tresources vm:100\n", "disable 0"),
+        (HaGroup, "group: g\n\tnodes n2\n", "restricted 2"),
+        (ReplicationJob, "local: 100-0\n\ttarget n2\n", "remove_job remote"),
+        (Storage, "nfs: nas\n", "disable later"),
+    ] {
+        assert!(fate(disk, &[in_group, (kind, entry)]).starts_with("HA recovers"), "{entry}");
+        for (text, unknown) in [
+            (format!("new-{entry}"), "the unknown type `new-"),
+            (format!("{entry}\tnew-key 1\n"), "the unknown key `new-key`"),
+            (format!("{entry}\t{unknown_value}\n"), "an unknown value of `"),
+        ] {
+            let fate = fate(disk, &[in_group, (kind, &text)]);
+            assert!(fate.starts_with(NOT_KNOWN) && fate.contains(unknown), "{text}: {fate}");
+        }
+    }
+    for (config, end) in [
+        ("nvme0: nas:a", "a guest's configuration has the unknown key `nvme0`"),
+        ("lock: new", "a guest's configuration has an unknown value of `lock`"),
+        ("my password: a", "a guest's configuration has an unknown line"),
+        ("hostpci0: mapping=new", "the resource mapping new has the unknown key `new-key`"),
+    ] {
+        assert_eq!(fate(config, &[]), format!("{NOT_KNOWN}{end}"));
+    }
+    assert_eq!(fate("#note: a\nlxc.idmap: u 0 1 1", &[]), ANYWHERE);
+}
+
+/// The fate of guest 100 after an edit of the CRM's usual status.
+fn fate_with_status(rules: &str, edit: fn(&mut Value)) -> String {
+    let mut status = json!({
+        "master_node": "n2", "timestamp": 1, "node_request": {"n1": {}},
+        "node_status": {"n1": "online", "n2": "online", "n3": "online"},
+        "service_status": {"vm:100": {"node": "n1", "state": "started", "running": 1, "uid": "a"}},
+    });
+    edit(&mut status);
+    let mut table = table("", &[(ReferenceKind::HaRule, rules)]);
+    table.ha =
+        Standing::read(&HaFiles { manager_status: Some(status.to_string()), ..HaFiles::default() });
+    table.fates("n1", &["n2", "n3"]).unwrap()[0].to_string()
+}
+
+#[test]
+fn ha_leaves_a_frozen_or_failed_guest_on_its_node() {
+    assert_eq!(fate_with_status("", |_| {}), ANYWHERE);
+    assert_eq!(
+        fate_with_status("", |it| it["service_status"]["vm:100"]["state"] = json!("freeze")),
+        "HA cannot recover guest 100, because a guest in the state `freeze` stays on its node"
+    );
+    assert_eq!(
+        fate_with_status("", |it| it["service_status"]["vm:100"]["state"] = json!("error")),
+        "HA cannot recover guest 100, because a guest in the state `error` stays on its node"
+    );
+}
+
+#[test]
+fn ha_recovers_no_guest_to_a_node_in_maintenance_mode() {
+    let n2_is_out = |it: &mut Value| it["node_status"]["n2"] = json!("maintenance");
+    let cannot = "HA cannot recover guest 100, because HA's maintenance mode is on for n2";
+    assert_eq!(fate_with_status("", n2_is_out), "HA recovers guest 100 on n3");
+    let only_n2 = "node-affinity: r\n\tnodes n1,n2\n\tresources vm:100\n\tstrict 1\n";
+    assert_eq!(fate_with_status(only_n2, n2_is_out), cannot);
+    let both = fate_with_status("", |it| {
+        it["node_status"]["n2"] = json!("maintenance");
+        it["node_request"]["n3"] = json!({"maintenance": 1});
+    });
+    assert_eq!(both, format!("{cannot} and n3"));
+}
+
+#[test]
+fn a_node_without_an_lrm_starts_no_recovered_guest() {
+    let mut table = table("", &[]);
+    for (node, beginning) in [("n2", "HA may fail to recover"), ("n3", "HA cannot recover")] {
+        table.without_lrm.insert(node.to_owned());
+        let fate = table.fates("n1", &["n2", "n3"]).unwrap()[0].to_string();
+        assert!(
+            fate.starts_with(beginning) && fate.contains("pve-ha-lrm does not run on n2"),
+            "{fate}"
+        );
+    }
+}
+
+#[test]
+fn an_unknown_key_or_value_in_the_crms_status_makes_the_recovery_not_known() {
+    let edits: [fn(&mut Value); 7] = [
+        |it| it["new"] = json!(1),
+        |it| it["service_status"]["vm:100"]["new"] = json!(1),
+        |it| it["service_status"]["vm:100"]["state"] = json!("new"),
+        |it| it["node_status"]["n2"] = json!("new"),
+        |it| it["node_request"]["n2"] = json!({"new": 1}),
+        |it| it["disarm"] = json!({"state": "new"}),
+        |it| it["node_status"] = json!([]),
+    ];
+    for edit in edits {
+        let fate = fate_with_status("", edit);
+        assert!(fate.starts_with(&format!("{NOT_KNOWN}HA's status ")), "{fate}");
+    }
 }
 
 #[test]
