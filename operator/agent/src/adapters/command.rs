@@ -14,7 +14,8 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(45);
 /// limit of the agent's unit.
 pub(super) fn in_own_unit(program: &Path) -> Command {
     let mut command = transient_unit();
-    command.arg(program);
+    // A tool may start a daemon, such as the DHCP client of a container. It must outlive the unit.
+    command.arg("--property=KillMode=process").arg(program);
     command
 }
 

@@ -148,6 +148,13 @@ fn unfinished_task(line: &str) -> Option<(u32, &str)> {
     Some((u32::from_str_radix(pid, 16).ok()?, kind)).filter(|_| is_open)
 }
 
+/// The names one level below `blockstat:` in the output of `qm status --verbose`. They come from QEMU.
+fn drives_in(status: &str) -> BTreeSet<String> {
+    let below = status.lines().skip_while(|line| *line != "blockstat:").skip(1);
+    let names = below.map_while(|line| line.strip_prefix('\t')).filter(|it| !it.starts_with('\t'));
+    names.filter_map(|name| name.strip_suffix(':')).map(str::to_owned).collect()
+}
+
 /// `qm` names the cause between a general first line and its usage.
 fn refusal(error: CommandError) -> io::Error {
     let CommandError::Failed { stderr: Some(_), output, .. } = error else {
@@ -200,6 +207,17 @@ impl Guests for RealGuests {
         command::run(self.shell(&set.node, address, &script)).map_err(refusal)
     }
 
+    fn drives_of_process(
+        &self,
+        guest: u32,
+        node: &str,
+        address: Option<IpAddr>,
+    ) -> io::Result<BTreeSet<String>> {
+        let script = format!("qm status {guest} --verbose");
+        let status = command::long_output(self.shell(node, address, &script)).map_err(refusal)?;
+        Ok(drives_in(&status))
+    }
+
     fn list_volumes(
         &self,
         storage: &str,
@@ -231,6 +249,14 @@ mod tests {
         }
         let guests = RealGuests::new(root.path().to_owned());
         (root, guests)
+    }
+
+    #[test]
+    fn the_drives_of_a_process_are_the_names_below_blockstat() {
+        let status = "balloon: 1\nblockstat:\n\tide2:\n\t\trd_bytes: 0\n\t\ttimed_stats:\n\tscsi0:\n\
+            \t\trd_bytes: 512\ncpus: 1\nnics:\n\ttap100i0:\n\t\tnetin: 0\n";
+        assert_eq!(drives_in(status), ["ide2", "scsi0"].map(str::to_owned).into());
+        assert!(drives_in("status: stopped\n").is_empty());
     }
 
     #[test]

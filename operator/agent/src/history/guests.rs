@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use pvecm_core::pve::datacenter::{Document, NextId};
 use pvecm_core::pve::history::guest::{Sight, Timeline};
 use pvecm_core::pve::history::paths::{USED_GUEST_IDS, configured_guest};
 
@@ -17,6 +18,8 @@ pub(crate) struct GuestIndex<'a> {
     pub coverage: Coverage,
     paths: BTreeMap<u32, Vec<String>>,
     used: UsedIds,
+    /// `None` if it is not known.
+    next_id: Option<NextId>,
 }
 
 impl<'a> GuestIndex<'a> {
@@ -27,19 +30,46 @@ impl<'a> GuestIndex<'a> {
                 paths.entry(id).or_default().push(path);
             }
         }
-        let used = match store.content(store.current(USED_GUEST_IDS)?.as_ref())? {
-            Content::File(list) => UsedIds::of(&[&list]),
-            Content::Absent | Content::Directory => UsedIds::default(),
+        let read = |path: &str| -> rusqlite::Result<Vec<u8>> {
+            Ok(match store.content(store.current(path)?.as_ref())? {
+                Content::File(bytes) => bytes,
+                Content::Absent | Content::Directory => Vec::new(),
+            })
         };
-        Ok(Self { store, coverage: store.state()?.coverage(), paths, used })
+        let used = UsedIds::of(&[&read(USED_GUEST_IDS)?]);
+        let next_id = Document::parse(&read("datacenter.cfg")?).next_id();
+        Ok(Self { store, coverage: store.state()?.coverage(), paths, used, next_id })
     }
 
-    /// An ID that no guest has had, by the history and by Proxmox VE's own list.
-    pub fn free_id(&self) -> u32 {
-        const LOWEST: u32 = 100;
-        (LOWEST..u32::MAX)
-            .find(|id| !self.paths.contains_key(id) && !self.used.contains(*id))
-            .unwrap_or(LOWEST)
+    /// An ID that Proxmox VE accepts and that no guest has had, by the history and by Proxmox VE's own
+    /// list. It is the placeholder `ID` if none is known.
+    pub fn free_id(&self) -> String {
+        let known = self.next_id.as_ref().filter(|_| !self.used.has_unknown_lines());
+        let mut allowed = known.map(|it| it.allowed.clone()).unwrap_or_default();
+        let free = allowed.find(|id| !self.paths.contains_key(id) && !self.used.contains(*id));
+        free.map_or_else(|| "ID".to_owned(), |id| id.to_string())
+    }
+
+    /// Whether Proxmox VE would refuse this ID for a new guest.
+    pub fn is_forbidden(&self, id: u32) -> bool {
+        self.next_id.as_ref().is_some_and(|rule| {
+            !rule.allowed.contains(&id) || rule.refuses_used && self.used.contains(id)
+        })
+    }
+
+    /// Whether a text that was made from a guest's versions has U+FFFD in the place of their bytes.
+    pub fn has_altered_bytes(&self, id: u32, text: &str) -> rusqlite::Result<bool> {
+        if !text.contains(char::REPLACEMENT_CHARACTER) {
+            return Ok(false);
+        }
+        for version in self.versions(id)? {
+            if let Content::File(bytes) = self.store.content(Some(&version))?
+                && std::str::from_utf8(&bytes).is_err()
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// The guests that have this name, or had it when they were deleted.

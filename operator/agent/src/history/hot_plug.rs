@@ -3,6 +3,7 @@
 //! They are in the file already. So if this fails or never happens, the guest gets them at its next start.
 
 use std::io;
+use std::net::IpAddr;
 
 use pvecm_core::pve::history::guest::{Adjustment, Change};
 use pvecm_core::pve::history::paths::node_of;
@@ -21,6 +22,8 @@ pub(crate) struct Outcome {
     pub guest: u32,
     pub node: String,
     pub in_effect: Vec<String>,
+    /// The settings that the file has again, and that the process may lack.
+    pub unconfirmed: Vec<String>,
     /// The settings that wait for its next start.
     pub waiting: Vec<String>,
     pub failure: Option<(SetCommand, io::Error)>,
@@ -65,16 +68,35 @@ pub(super) fn hot_plug(
     for (command, error, changes) in attempts {
         let timeline = index.timeline(command.guest)?;
         let waits = |change: &&Change| timeline.present().is_none_or(|file| change.waits_in(file));
-        let (waiting, in_effect): (Vec<_>, Vec<_>) = changes.iter().partition(waits);
+        let (waiting, current): (Vec<_>, Vec<_>) = changes.iter().partition(waits);
+        let (in_effect, unconfirmed) = split_by_process(host, &command, &current);
         outcomes.push(Outcome {
             guest: command.guest,
             node: command.node.clone(),
             in_effect: names(&in_effect),
+            unconfirmed: names(&unconfirmed),
             waiting: names(&waiting),
             failure: error.map(|error| (command, error)),
         });
     }
     Ok(outcomes)
+}
+
+/// Returns the changes that the process has, and the others. Proxmox VE has confirmed those that it
+/// has applied. Of the rest, a virtual machine can confirm only its drives.
+fn split_by_process<'a>(
+    host: &Host,
+    command: &SetCommand,
+    changes: &[&'a Change],
+) -> (Vec<&'a Change>, Vec<&'a Change>) {
+    let is_needed = !command.is_container && changes.iter().any(|it| it.withdraws_pending());
+    let ask =
+        || host.guests.drives_of_process(command.guest, &command.node, address(host, command)?);
+    let drives = is_needed.then(ask).and_then(Result::ok).unwrap_or_default();
+    let is_confirmed = |change: &&Change| {
+        !change.withdraws_pending() || change.restored.is_some() && drives.contains(&change.name)
+    };
+    changes.iter().copied().partition(is_confirmed)
 }
 
 fn names(changes: &[&Change]) -> Vec<String> {
@@ -95,11 +117,16 @@ fn set_command(guest: u32, place: &str, adjustment: &Adjustment) -> SetCommand {
 }
 
 fn run(host: &Host, command: &SetCommand) -> io::Result<()> {
+    host.guests.set_guest(command, address(host, command)?)
+}
+
+/// The address of the guest's node. `None` for this node.
+fn address(host: &Host, command: &SetCommand) -> io::Result<Option<IpAddr>> {
     if command.node == host.machine.hostname() {
-        return host.guests.set_guest(command, None);
+        return Ok(None);
     }
     match host.node_files.node_addresses().get(&command.node) {
-        Some(address) => host.guests.set_guest(command, Some(*address)),
+        Some(address) => Ok(Some(*address)),
         None => Err(io::Error::other("/etc/pve/.members has no address for that node")),
     }
 }

@@ -2,7 +2,7 @@
 
 use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::history::guest::{
-    Adjustment, Goal, Refusal, Timeline, Whereabouts, adjust, decide,
+    Adjustment, Goal, Reason, Refusal, Timeline, Whereabouts, adjust, decide,
 };
 use pvecm_core::pve::history::paths::configured_guest;
 
@@ -102,11 +102,13 @@ impl Store {
     pub fn content_for(&self, goal: &Goal) -> rusqlite::Result<Content> {
         let Some(version) = goal.version() else { return Ok(Content::Absent) };
         let mut content = self.content(self.select("id = ?", [version])?.first())?;
-        if let Content::File(bytes) = &mut content {
-            let config = GuestConfig::new(bytes);
-            if config.lock().is_some() {
-                *bytes = config.unlocked().into_bytes();
-            }
+        if let Content::File(bytes) = &mut content
+            && GuestConfig::new(bytes).lock().is_some()
+        {
+            let lines = bytes.split_inclusive(|byte| *byte == b'\n');
+            let kept: Vec<_> =
+                lines.filter(|line| GuestConfig::new(line).lock().is_none()).collect();
+            *bytes = kept.concat();
         }
         Ok(content)
     }
@@ -134,7 +136,16 @@ impl GuestIndex<'_> {
             let config = adjustment.as_ref().map(|it| it.config.clone()).or_else(whole);
             // The earlier bytes may be no valid UTF-8, so they are kept if they are the result.
             if let Some(config) = config.filter(|config| *config != GuestConfig::new(bytes)) {
+                let id = timeline.id();
+                if self.has_altered_bytes(id, config.text())? {
+                    return Ok(Err(Refusal::new(id, Reason::NotUtf8 { id })));
+                }
                 *bytes = config.text().into();
+            }
+            if let Goal::Replace(version) = goal
+                && let Some(last) = timeline.last_file_of(*version)
+            {
+                *bytes = last.config.pass_identity_to(bytes);
             }
         }
         let mut edits = self.edits(content, timeline.as_ref(), place.as_deref())?;

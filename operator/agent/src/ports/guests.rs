@@ -26,6 +26,15 @@ pub trait Guests: Send + Sync {
     }
     /// Runs the command on this node, or over SSH on the node with this address. May take half a minute.
     fn set_guest(&self, command: &SetCommand, address: Option<IpAddr>) -> io::Result<()>;
+    /// The slots of the drives that a virtual machine's process has, asked in the same two ways.
+    fn drives_of_process(
+        &self,
+        _guest: u32,
+        _node: &str,
+        _address: Option<IpAddr>,
+    ) -> io::Result<BTreeSet<String>> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
     /// The output of `pvesm list` for a storage, in the same two ways. May take half a minute.
     fn list_volumes(
         &self,

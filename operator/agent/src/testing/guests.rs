@@ -25,6 +25,8 @@ pub struct Processes {
     pub destroyed: BTreeMap<u32, i64>,
     /// Each key that `qm set` has changed in a process, with its guest.
     pub hot_plugged: Vec<(u32, String)>,
+    /// The drives that every process has.
+    pub drives: BTreeSet<String>,
     /// `qm set` fails.
     pub refuses_changes: bool,
     /// The output of `pvesm list`, by node and storage.
@@ -64,6 +66,14 @@ impl Guests for FakeHost {
         let table =
             self.world().processes.volumes.get(&(node.to_owned(), storage.to_owned())).cloned();
         table.ok_or_else(|| io::Error::other(format!("storage '{storage}' is not online")))
+    }
+    fn drives_of_process(
+        &self,
+        _: u32,
+        _: &str,
+        _: Option<IpAddr>,
+    ) -> io::Result<BTreeSet<String>> {
+        Ok(self.world().processes.drives.clone())
     }
     fn set_guest(&self, command: &SetCommand, _: Option<IpAddr>) -> io::Result<()> {
         if self.world().processes.refuses_changes {

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use super::latin1;
+
 /// user.cfg without some guests.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Edited {
@@ -17,10 +19,10 @@ pub struct Edited {
 pub fn without_guests(user_cfg: &[u8], guests: &BTreeSet<u32>) -> Edited {
     let mut edited = Edited::default();
     for line in user_cfg.split_inclusive(|byte| *byte == b'\n') {
-        match std::str::from_utf8(line).ok().and_then(|line| replacement(line, guests)) {
+        match replacement(&latin1::decode(line), guests) {
             Some(new) => {
                 edited.replaced.extend_from_slice(line);
-                edited.contents.extend_from_slice(new.as_bytes());
+                edited.contents.extend(latin1::encode(&new));
             }
             None => edited.contents.extend_from_slice(line),
         }
@@ -60,5 +62,11 @@ mod tests {
         assert_eq!(edited.contents, format!("pool:web:100:1000:local:\n{others}").into_bytes());
         assert_eq!(edited.replaced, format!("{pool}{acl}").into_bytes());
         assert!(without_guests(&edited.contents, &guests).replaced.is_empty());
+    }
+
+    #[test]
+    fn unknown_lines_and_fields_and_bytes_that_are_not_utf8_stay() {
+        let edited = without_guests(b"future:100:\npool:web:caf\xe9:100,101::x:\n", &[100].into());
+        assert_eq!(edited.contents, b"future:100:\npool:web:caf\xe9:101::x:\n");
     }
 }

@@ -22,6 +22,9 @@ pub(crate) const VOLUME_KEYS: [&str; 14] = [
     "vmstate",
 ];
 
+/// The options of `meta` that identify a guest in its cluster.
+const IDENTITY: [&str; 2] = ["rtime", "uid"];
+
 /// One version of a guest's configuration.
 #[derive(Clone, PartialEq, Eq)]
 pub struct GuestConfig(String);
@@ -57,19 +60,48 @@ impl GuestConfig {
     }
 
     /// The guest's own keys, without any that may name a disk, and without the start at boot. Disks
-    /// are named by the guest's ID, so they cannot follow it to another one.
+    /// are named by the guest's ID, so they cannot follow it to another one. Nor can its uid.
     #[must_use]
     pub fn without_disks(&self) -> String {
         let mut text = String::new();
         for line in self.own_lines() {
             let key = key_of(line);
-            let may_name_disk =
-                VOLUME_KEYS.contains(&key) || key == "args" || key.starts_with("lxc.");
-            if !may_name_disk && !["parent", "onboot"].contains(&key) {
+            let value = line.split_once(':').map_or("", |(_, value)| value);
+            let may_name_disk = VOLUME_KEYS.contains(&key)
+                || key == "args"
+                || key.starts_with("lxc.")
+                || !line.starts_with('#') && options(value).any(|(_, it)| is_guest_volume(it));
+            if key == "meta" {
+                text += &meta_line(value, "");
+            } else if !may_name_disk && !["parent", "onboot"].contains(&key) {
                 text.extend([line, "\n"]);
             }
         }
         text
+    }
+
+    /// Gives an earlier file the uid of this version, and keeps its other bytes. A file without one would
+    /// get a new uid, and Proxmox VE would then take the guest's backups for those of another guest.
+    #[must_use]
+    pub fn pass_identity_to(&self, file: &[u8]) -> Vec<u8> {
+        let earlier = Self::new(file);
+        let Some(meta) = self.value("meta").filter(|_| self.uid().is_some()) else {
+            return file.to_vec();
+        };
+        let new = meta_line(earlier.value("meta").unwrap_or_default(), meta);
+        let mut lines: Vec<&[u8]> = file.split_inclusive(|byte| *byte == b'\n').collect();
+        let keys: Vec<&str> = earlier.own_lines().map(key_of).collect();
+        if let Some(at) = keys.iter().position(|key| *key == "meta") {
+            if earlier.uid() != self.uid() {
+                lines[at] = new.as_bytes();
+            }
+        } else {
+            // Proxmox VE writes the notes first, and then the keys in their order.
+            let notes = earlier.own_lines().take_while(|line| line.starts_with('#')).count();
+            let at = keys.iter().skip(notes).position(|key| *key > "meta").unwrap_or(0);
+            lines.insert(notes + at, new.as_bytes());
+        }
+        lines.concat()
     }
 
     /// The text as it is when the task that has locked the guest changes nothing.
@@ -178,6 +210,11 @@ impl GuestConfig {
         pairs.map(|(key, value)| (key, value.trim()))
     }
 
+    /// Its own keys with their values, without the lines of its notes.
+    pub(crate) fn settings(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.entries().filter(|(key, _)| !key.starts_with('#'))
+    }
+
     fn value(&self, wanted: &str) -> Option<&str> {
         self.entries().find(|(key, _)| *key == wanted).map(|(_, value)| value)
     }
@@ -191,6 +228,27 @@ fn volumes_in<'a>(key: &'a str, value: &'a str) -> impl Iterator<Item = &'a str>
     };
     let is_volume = |text: &str| text.contains(':') && !text.starts_with('/');
     options(value).filter(move |(name, it)| holds_volume(name) && is_volume(it)).map(|(_, it)| it)
+}
+
+/// The line `meta` with the identity from another value of that key. Empty if nothing is left.
+fn meta_line(value: &str, identity: &str) -> String {
+    let is_identity = |part: &&str| options(part).any(|(name, _)| IDENTITY.contains(&name));
+    let kept = value.trim().split(',').filter(|part| !part.is_empty() && !is_identity(part));
+    let parts: Vec<&str> = kept.chain(identity.split(',').filter(is_identity)).collect();
+    if parts.is_empty() { String::new() } else { format!("meta: {}\n", parts.join(",")) }
+}
+
+/// The guest after which one part of a volume's name is named.
+pub(crate) fn volume_owner(part: &str) -> Option<u32> {
+    let prefixes = ["vm-", "base-", "subvol-", "basevol-"];
+    let rest = prefixes.into_iter().find_map(|prefix| part.strip_prefix(prefix))?;
+    rest.split_once('-')?.0.parse().ok()
+}
+
+/// Whether a value has the form of a guest's volume, whatever its key.
+pub(crate) fn is_guest_volume(value: &str) -> bool {
+    let Some((_, name)) = value.split_once(':') else { return false };
+    name.split('/').any(|part| volume_owner(part).is_some())
 }
 
 fn key_of(line: &str) -> &str {

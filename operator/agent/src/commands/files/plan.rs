@@ -9,7 +9,7 @@ use pvecm_core::pve::history::guest::{
     Goal, Misfit, Reason, Refusal, Timeline, Whereabouts, misfits,
 };
 use pvecm_core::pve::history::loss::Conflict;
-use pvecm_core::pve::history::paths::{Item, configured_guest, node_of};
+use pvecm_core::pve::history::paths::{CLUSTER_ID, Item, configured_guest, node_of};
 
 use super::moment::Point;
 use super::past::Doubt;
@@ -23,6 +23,8 @@ use crate::ports::{Content, Host};
 const CONF: &str = "corosync.conf";
 const CONF_ADVICE: &str = "/etc/pve/corosync.conf cannot be restored, because a wrong one costs \
     quorum; change it with `pvecmctl edit`, or take back the last change with `pvecmctl undo`";
+
+const ID_ADVICE: &str = "/etc/pve/cluster-id cannot be restored, because only pmxcfs can write it";
 
 /// The flags that widen a restore.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -59,6 +61,7 @@ impl Plan {
         options: Options,
     ) -> anyhow::Result<Self> {
         ensure!(selection.target != Target::Path(CONF.to_owned()), CONF_ADVICE);
+        ensure!(selection.target != Target::Path(CLUSTER_ID.to_owned()), ID_ADVICE);
         if let (Point::Time(secs), true) = (point, options.delete) {
             let since = selection.index.coverage.since_secs;
             ensure!(
@@ -136,6 +139,8 @@ impl Planner<'_> {
             }
             if item == Item::File(CONF.to_owned()) {
                 self.plan.left_alone.push(CONF_ADVICE.to_owned());
+            } else if item == Item::File(CLUSTER_ID.to_owned()) {
+                self.plan.left_alone.push(ID_ADVICE.to_owned());
             } else if let Some(doubt) = doubt {
                 let explanation = self.explain_doubt(&item, doubt);
                 self.plan.left_alone.push(explanation);
@@ -248,12 +253,24 @@ impl Planner<'_> {
                 selection.target.command("log")
             )
         })?;
+        ensure!(
+            !selection.index.is_forbidden(id),
+            "`next-id` in datacenter.cfg does not allow the ID {id}; use `--as-id {}`",
+            selection.index.free_id()
+        );
+        let copy = file.config.without_disks();
+        ensure!(
+            !selection.index.has_altered_bytes(old, &copy)?,
+            "the configuration of guest {old} has bytes that are not UTF-8, and a copy would alter \
+             them; print it with `{}`",
+            selection.target.command("show")
+        );
         let path = file.path.replace(&format!("/{old}.conf"), &format!("/{id}.conf"));
         self.plan.warnings.push(format!(
             "guest {id} gets no disks, snapshots or firewall rules, and does not start at boot. Those \
              with the ID {old} may belong to another guest"
         ));
-        let configuration = Some(Content::File(file.config.without_disks().into_bytes()));
+        let configuration = Some(Content::File(copy.into_bytes()));
         self.add(Request {
             guest: Some((id, Goal::Create(path))),
             configuration,
@@ -366,7 +383,8 @@ impl Planner<'_> {
                     "; `{} --version {version} --as-id {free}` saves the earlier one under a free ID",
                     command("restore", &Item::Guest(refusal.guest))
                 ),
-                None => format!("; the ID {free} is free"),
+                None if free.parse::<u32>().is_ok() => format!("; the ID {free} is free"),
+                None => String::new(),
             };
         }
         self.plan.left_alone.push(explanation);

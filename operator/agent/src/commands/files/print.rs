@@ -98,9 +98,11 @@ fn settings(out: &mut dyn Write, guest: &str, adjustment: &Adjustment) -> io::Re
 /// Says what a running guest has got.
 pub(super) fn outcome(out: &mut dyn Write, guest: &str, outcome: &Outcome) -> io::Result<()> {
     let mut text = format!("{guest} on {}:\n", outcome.node);
-    for (heading, names) in
-        [("In effect now", &outcome.in_effect), ("Waiting for its next start", &outcome.waiting)]
-    {
+    for (heading, names) in [
+        ("In effect now", &outcome.in_effect),
+        ("Not confirmed by its process, but certain from its next start", &outcome.unconfirmed),
+        ("Waiting for its next start", &outcome.waiting),
+    ] {
         if !names.is_empty() {
             text += &format!("  {heading}: {}.\n", names.join(", "));
         }

@@ -113,6 +113,23 @@ fn a_file_from_before_a_join_does_not_replace_that_of_the_cluster() {
 }
 
 #[test]
+fn the_clusters_id_is_left_to_pmxcfs() {
+    let mut node = Node::new();
+    node.save("cluster-id", "old");
+    let then = node.save("user.cfg", "right");
+    node.save("cluster-id", "new");
+    node.save("user.cfg", "wrong");
+    for command in ["restore cluster-id".to_owned(), format!("restore /etc/pve --at {then}")] {
+        let output = run(&node, &command);
+        assert!(output.contains("only pmxcfs can write it"), "{output}");
+    }
+    assert_eq!(
+        ["cluster-id", "user.cfg"].map(|path| node.read(path)),
+        [file("new"), file("right")]
+    );
+}
+
+#[test]
 fn no_difference_shows_a_private_key() {
     let mut node = Node::new();
     for secret in ["old", "new"] {

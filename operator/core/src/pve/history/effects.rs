@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::pve::schema::{self, Schema};
 use crate::pve::sections::{Section, sections};
 
 /// One section of the present file, and of the restored one.
@@ -11,15 +12,18 @@ struct Pair<'a> {
     restored: Option<Section<'a>>,
 }
 
+type Describe = fn(&Pair<'_>) -> Option<String>;
+
 /// The effects of replacing the file at this path below /etc/pve. A missing file is an empty text.
 #[must_use]
 pub fn effects(path: &str, now: &str, restored: &str) -> Vec<String> {
-    let describe = match path {
-        "ha/resources.cfg" => of_resource,
-        "ha/rules.cfg" | "ha/groups.cfg" => of_rule,
-        "jobs.cfg" => of_job,
-        "replication.cfg" => of_replication,
-        "storage.cfg" => of_storage,
+    let (describe, schema): (Describe, &Schema) = match path {
+        "ha/resources.cfg" => (of_resource, &schema::HA_RESOURCES),
+        "ha/rules.cfg" => (of_rule, &schema::HA_RULES),
+        "ha/groups.cfg" => (of_rule, &schema::HA_GROUPS),
+        "jobs.cfg" => (of_job, &schema::JOBS),
+        "replication.cfg" => (of_replication, &schema::REPLICATION),
+        "storage.cfg" => (of_storage, &schema::STORAGES),
         "vzdump.cron" if has_commands(restored) => {
             return vec![
                 "the backup jobs in vzdump.cron will run, and may prune backups".to_owned(),
@@ -27,7 +31,21 @@ pub fn effects(path: &str, now: &str, restored: &str) -> Vec<String> {
         }
         _other => return Vec::new(),
     };
-    pairs(now, restored).iter().filter(|pair| pair.differs()).filter_map(describe).collect()
+    let changed = pairs(now, restored).into_iter().filter(Pair::differs);
+    changed.filter_map(|pair| with_doubt(&pair, schema, describe(&pair))).collect()
+}
+
+/// An unknown key or value may change what the known ones do.
+fn with_doubt(pair: &Pair<'_>, schema: &Schema, effect: Option<String>) -> Option<String> {
+    let mut sides = pair.restored.iter().chain(&pair.now);
+    let Some((entry, unknown)) = sides.find_map(|it| Some((it, schema.unknown_in(it)?))) else {
+        return effect;
+    };
+    let otherwise = effect.map(|effect| format!("; without that, {effect}")).unwrap_or_default();
+    let Section { kind, name, .. } = entry;
+    Some(format!(
+        "the effect of `{kind}: {name}` is not known, because it has {unknown}{otherwise}"
+    ))
 }
 
 fn has_commands(crontab: &str) -> bool {

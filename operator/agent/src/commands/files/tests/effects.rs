@@ -41,3 +41,28 @@ fn jobs_rules_and_retentions_are_named_with_what_they_do() {
     }
     assert_eq!(warnings("jobs.cfg", &format!("{backup}\tcomment a\n"), backup), "");
 }
+
+#[test]
+fn the_effect_of_an_entry_with_an_unknown_type_key_or_value_is_not_known() {
+    for (path, entry, unknown_value) in [
+        ("ha/resources.cfg", "vm: 100\n", "state paused"),
+        ("ha/rules.cfg", "node-affinity: r\n\tresources vm:100\n", "affinity neutral"),
+        ("ha/groups.cfg", "group: g\n\tnodes n1\n", "restricted 2"),
+        ("jobs.cfg", "vzdump: daily\n\tschedule 21:00\n", "enabled later"),
+        ("replication.cfg", "local: 100-0\n\ttarget n2\n", "remove_job remote"),
+        ("storage.cfg", "dir: a\n", "shared partly"),
+    ] {
+        for (text, unknown) in [
+            (format!("new-{entry}"), "the unknown type `new-"),
+            (format!("{entry}\tnew-key 1\n"), "the unknown key `new-key`"),
+            (format!("{entry}\t{unknown_value}\n"), "an unknown value of `"),
+        ] {
+            let warning = warnings(path, &text, "#");
+            assert!(warning.starts_with("Warning: the effect of `"), "{text}: {warning}");
+            assert!(
+                warning.contains(&format!("is not known, because it has {unknown}")),
+                "{warning}"
+            );
+        }
+    }
+}

@@ -2,7 +2,7 @@
 
 use super::{answer, run};
 use crate::history::tests::{GUEST, Node, file};
-use crate::ports::{Clock as _, Content};
+use crate::ports::{Clock as _, Content, FileHistory as _};
 
 pub(super) const ON_N2: &str = "nodes/n2/qemu-server/100.conf";
 
@@ -214,4 +214,77 @@ fn the_free_id_for_an_old_guest_is_none_that_proxmox_lists_as_used() {
     node.save(GUEST, &vm("new", 2));
     let output = run(&node, &format!("restore 100 --at {then}"));
     assert!(output.contains("--as-id 106`"), "{output}");
+}
+
+const META: &str = "meta: ctime=1,rtime=2,uid=a\n";
+
+#[test]
+fn a_whole_file_keeps_the_uid_that_the_guest_has_got_since() {
+    let with_meta =
+        |memory, meta: &str| vm("web", memory).replace("name:", &format!("{meta}name:"));
+    for (earlier, restored) in [("meta: ctime=1\n", META), ("", "meta: rtime=2,uid=a\n")] {
+        let mut node = Node::new();
+        let then = node.save(GUEST, &with_meta(1, earlier));
+        node.save(GUEST, &with_meta(2, META));
+        let output = run(&node, &format!("restore 100 --at {then} --whole-file"));
+        assert_eq!(node.read(GUEST), file(&with_meta(1, restored)), "{output}");
+    }
+}
+
+#[test]
+fn a_guest_whose_uid_an_older_node_has_dropped_stays_the_same_guest() {
+    let mut node = Node::new();
+    let then = node.save(GUEST, &(vm("web", 1) + META));
+    node.save(GUEST, &vm("web", 2));
+    let renewed = "meta: rtime=3,uid=b\n";
+    node.save(GUEST, &(vm("web", 3) + renewed));
+    let output = run(&node, &format!("restore 100 --at {then}"));
+    assert_eq!(node.read(GUEST), file(&(vm("web", 1) + renewed)), "{output}");
+}
+
+#[test]
+fn a_copy_has_neither_the_uid_nor_a_volume_under_an_unknown_key() {
+    let mut node = Node::new();
+    let then = node.save(GUEST, &format!("future: x\n{META}nvme0: nas:vm-100-disk-0,size=4G\n"));
+    let output = run(&node, &format!("restore 100 --at {then} --as-id 101"));
+    let copy = node.read("nodes/n1/qemu-server/101.conf");
+    assert_eq!(copy, file("future: x\nmeta: ctime=1\n"), "{output}");
+}
+
+#[test]
+fn a_copy_gets_only_an_id_that_proxmox_would_accept() {
+    let mut node = Node::new();
+    node.write("datacenter.cfg", "next-id: enforce=1,lower=500,unique=1\n");
+    node.write("virtual-guest/used-guest-ids", "500\n");
+    let then = node.save(GUEST, &vm("old", 1));
+    node.destroy(GUEST);
+    node.save(GUEST, &vm("new", 2));
+    let restore = format!("restore 100 --at {then}");
+    assert!(run(&node, &restore).contains("--as-id 501`"));
+    for id in [101, 500] {
+        let output = run(&node, &format!("{restore} --as-id {id}"));
+        assert!(output.contains("error: `next-id` in datacenter.cfg"), "{output}");
+    }
+    node.save("datacenter.cfg", "next-id: future=1\n");
+    assert!(run(&node, &restore).contains("--as-id ID`"));
+}
+
+#[test]
+fn bytes_that_are_not_utf8_are_restored_as_they_are_or_not_at_all() {
+    let latin = |text: String| Content::File([b"#caf\xe9\n", text.as_bytes()].concat());
+    let mut node = Node::new();
+    let mut save = |text| {
+        node.fake.write_path(GUEST, &latin(text)).unwrap();
+        node.save("user.cfg", "")
+    };
+    let then = save(vm("web", 1));
+    let later = vm("web", 2) + "scsi1: nas:vm-100-disk-1\n";
+    save(later.clone());
+    for option in ["", " --as-id 101"] {
+        let output = run(&node, &format!("restore 100 --at {then}{option}"));
+        assert!(output.contains("not UTF-8"), "{output}");
+        assert_eq!(node.read(GUEST), latin(later.clone()));
+    }
+    let output = run(&node, &format!("restore 100 --at {then} --whole-file"));
+    assert_eq!(node.read(GUEST), latin(vm("web", 1)), "{output}");
 }

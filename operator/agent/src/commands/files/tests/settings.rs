@@ -90,6 +90,26 @@ fn the_whole_file_is_written_only_on_request_and_for_a_guest_that_is_off() {
     assert_eq!(node.read(GUEST), file(&web(&MOVED)));
 }
 
+/// The guest has not answered, so the unplug has stopped after QEMU had dropped the disk.
+#[test]
+fn a_withdrawn_unplug_is_in_effect_only_if_the_process_has_the_drive() {
+    let attached = web(&[("scsi1", DATA)]);
+    let restore_with = |drives: &[&str]| {
+        let (node, _) = after(&[&attached, &format!("{attached}\n[PENDING]\ndelete: scsi1\n")]);
+        start(&node);
+        node.fake.world().processes.drives = drives.iter().map(ToString::to_string).collect();
+        let output = run(&node, "restore 100");
+        assert_eq!(node.read(GUEST), file(&attached));
+        output
+    };
+    let output = restore_with(&["scsi0"]);
+    assert!(!output.contains("In effect now"), "{output}");
+    assert!(
+        output.contains("Not confirmed by its process, but certain from its next start: scsi1.")
+    );
+    assert!(restore_with(&["scsi0", "scsi1"]).contains("In effect now: scsi1."));
+}
+
 #[test]
 fn a_running_guest_is_changed_through_qm_and_the_rest_is_pending() {
     let wrong_tag = NET.replace("tag=10", "tag=20");

@@ -54,6 +54,13 @@ impl Change {
         let is_read_at_boot = keys::is_cloud_init(&self.name) && !file.is_container();
         is_read_at_boot || file.settings.is_pending(&self.name)
     }
+
+    /// Whether it only withdraws a pending change of a running guest. Proxmox VE may have applied a
+    /// part of that change before it failed, so the file does not show what the process has.
+    #[must_use]
+    pub fn withdraws_pending(&self) -> bool {
+        !self.is_pending && !keys::is_set_at_once(&self.name) && !keys::is_record(&self.name)
+    }
 }
 
 /// What a goal that the rule has allowed does to the configuration at the path `place`. `None` if the

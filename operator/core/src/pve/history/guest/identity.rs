@@ -24,6 +24,8 @@ struct Marks {
     is_container: bool,
     /// Proxmox VE has only reserved the ID, which it does for a new guest.
     is_reservation: bool,
+    /// The file is complete, so it has a uid if the guest has one.
+    is_complete: bool,
     uid: Option<String>,
     uuid: Option<String>,
     creation_time: Option<String>,
@@ -42,6 +44,8 @@ impl Marks {
             is_container,
             is_reservation: matches!(config.lock(), Some("create" | "clone"))
                 && settings.has_only(&[]),
+            is_complete: config.lock().is_none()
+                && (config.uuid().is_some() || settings.current("rootfs").is_some()),
             uid: config.uid().map(str::to_owned),
             uuid: config.uuid().map(str::to_lowercase),
             creation_time: config.creation_time().map(str::to_owned),
@@ -87,7 +91,8 @@ impl Marks {
         self.creation_time = newer.creation_time.or(self.creation_time.take());
         self.names.extend(newer.names);
         self.privileges.extend(newer.privileges);
-        self.uid = newer.uid.or(self.uid.take());
+        // A node before pve-manager 9.2.33 drops the uid, and a newer one then assigns another.
+        self.uid = newer.uid.or(self.uid.take().filter(|_| !newer.is_complete));
         self.uuid = newer.uuid.or(self.uuid.take());
         self.mac_addresses.extend(newer.mac_addresses);
         self.contents.extend(newer.contents);

@@ -29,8 +29,17 @@ const SAVED_MEMORY: &str = "lock running-nets-host-mtu runningcpu runningmachine
 /// The other keys that Proxmox VE maintains itself.
 const RECORDS: &str = "meta parent snaptime unused";
 
+/// The keys that a restore never changes, apart from those of LXC itself.
+const FIXED: &str = "arch args cdrom fleecing-images smp snapstate template unprivileged";
+
 fn is_among(key: &str, list: &str) -> bool {
     list.split(' ').any(|known| known == without_number(key))
+}
+
+/// Whether Proxmox VE 8 or 9.3 has the key.
+pub(crate) fn is_known(key: &str) -> bool {
+    let is_fixed = is_among(key, FIXED) || key.starts_with("lxc.");
+    is_plain(key) || is_slot(key) || is_record(key) || is_fixed
 }
 
 pub(super) fn is_plain(key: &str) -> bool {

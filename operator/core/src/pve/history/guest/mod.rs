@@ -11,7 +11,7 @@ mod draft;
 mod events;
 mod identity;
 mod import;
-mod keys;
+pub(crate) mod keys;
 mod left;
 mod lost;
 mod misfit;

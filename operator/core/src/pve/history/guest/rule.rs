@@ -103,6 +103,14 @@ pub struct Refusal {
     pub reason: Reason,
 }
 
+impl Refusal {
+    /// Names the guest of a reason.
+    #[must_use]
+    pub const fn new(guest: u32, reason: Reason) -> Self {
+        Self { guest, reason }
+    }
+}
+
 /// Why a guest's files stay as they are. Each message follows the guest's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -144,6 +152,10 @@ pub enum Reason {
         "was hibernated on the lost side. Its saved memory stays on the storage, but is not restored, because the guest may have run since; accept a cold start with `pvecmctl files dismiss {id}`"
     )]
     LostHibernation { id: u32 },
+    #[error(
+        "has bytes in its configuration that are not UTF-8, and an edit would alter them; see the difference with `pvecmctl files diff {id}`, and change the settings by hand"
+    )]
+    NotUtf8 { id: u32 },
 }
 
 /// Returns the path that the guest's configuration is to have, or `None` if it is to have none.

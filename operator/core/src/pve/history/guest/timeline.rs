@@ -210,6 +210,12 @@ impl Timeline {
         })
     }
 
+    /// The last complete configuration of the guest that had the ID at this version.
+    #[must_use]
+    pub fn last_file_of(&self, version: i64) -> Option<&GuestFile> {
+        self.complete_files_of(self.file_at(version)?).next_back()
+    }
+
     /// The guest ID.
     #[must_use]
     pub const fn id(&self) -> u32 {
