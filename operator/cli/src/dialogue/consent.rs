@@ -3,15 +3,21 @@
 //! The operator plans each change again when its turn comes, so a later change can differ from its
 //! forecast. Changes are therefore compared by content and not by their summary or position.
 
+use std::collections::BTreeMap;
+
 use pvecm_core::change::{Action, ConfText, HostEdit, Stage};
 use pvecm_core::ids::ConfigVersion;
 use pvecm_core::reason::Remark;
 
 use crate::output::render::plan_output::{PlanOutput, PlanView};
 
-/// The accepted changes that have not been approved yet.
+/// The accepted changes.
 #[derive(Debug, Default)]
-pub(super) struct Consent(Vec<Accepted>);
+pub(super) struct Consent {
+    open: Vec<Accepted>,
+    /// Those that were approved, by the name of their PveChange.
+    used: BTreeMap<String, Accepted>,
+}
 
 #[derive(Debug)]
 struct Accepted {
@@ -30,7 +36,7 @@ impl Consent {
             is_provisional: at > 0 && removes_addresses(change),
             ..Accepted::of(change)
         };
-        Self(answer.changes().enumerate().map(accepted).collect())
+        Self { open: answer.changes().enumerate().map(accepted).collect(), used: BTreeMap::new() }
     }
 
     /// Whether every change of a newer plan was accepted.
@@ -40,15 +46,25 @@ impl Consent {
 
     /// Uses up the consent to a change; false if there is none. A retry after a rollback interrupts
     /// the cluster a second time, so it needs a new one.
-    pub fn take(&mut self, change: &PlanView) -> bool {
-        self.position(change).map(|at| self.0.remove(at)).is_some_and(|it| !it.is_provisional)
+    pub fn take(&mut self, name: &str, change: &PlanView) -> bool {
+        let accepted = self.position(change).map(|at| self.open.remove(at));
+        let Some(accepted) = accepted.filter(|it| !it.is_provisional) else { return false };
+        self.used.insert(name.to_owned(), accepted);
+        true
     }
 
+    /// Gives back the consent to a change that was superseded. Its work is still to be done.
+    pub fn give_back(&mut self, name: &str) {
+        self.open.extend(self.used.remove(name));
+    }
+
+    /// The plan that follows a superseded one lacks the stages that are done.
     fn position(&self, change: &PlanView) -> Option<usize> {
         let change = Accepted::of(change);
-        self.0.iter().position(|accepted| {
+        self.open.iter().position(|accepted| {
             accepted.remarks == change.remarks
-                && accepted.stages == change.stages
+                && accepted.stages.ends_with(&change.stages)
+                && accepted.stages.is_empty() == change.stages.is_empty()
                 && (change.waits.is_none() || accepted.waits == change.waits)
         })
     }
@@ -59,10 +75,17 @@ impl Accepted {
         Self {
             remarks: change.remarks.clone(),
             waits: change.waits.clone(),
-            stages: change.planned.iter().map(comparable).collect(),
+            stages: change.planned.iter().filter(|it| !switches_ha(it)).map(comparable).collect(),
             is_provisional: false,
         }
     }
+}
+
+/// Whether a stage disarms or arms HA. The spec allows that, and a plan has it only while a watchdog
+/// is open. HA opens and closes one by itself, for example just after the previous change.
+fn switches_ha(stage: &Stage) -> bool {
+    let mut actions = stage.actions.values().flatten();
+    actions.any(|action| matches!(action, Action::DisarmHa {} | Action::ArmHa {}))
 }
 
 /// Whether a change removes former management addresses.

@@ -6,7 +6,7 @@ use kube::ResourceExt as _;
 use pvecm_core::change::Risk;
 use pvecm_core::health::Code;
 use pvecm_core::reason::{Reason, is_hold};
-use pvecm_crds::change::StageResult;
+use pvecm_crds::change::{Outcome, StageResult};
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveChange, PveCluster, PveHost};
 
@@ -109,6 +109,10 @@ fn reported_change(snapshot: &ClusterSnapshot) -> Option<&PveChange> {
     snapshot.changes.iter().find(|change| change.name_any() == *name)
 }
 
+fn is_superseded(change: &PveChange) -> bool {
+    change.status.as_ref().is_some_and(|status| status.outcome == Some(Outcome::Superseded))
+}
+
 /// Names the hosts that have not confirmed the stage of the open change.
 fn awaited_hosts(snapshot: &ClusterSnapshot) -> Option<String> {
     let change = snapshot.open()?;
@@ -203,7 +207,10 @@ impl Rollout<'_> {
                 terms::risk(risk)
             )));
         }
-        if !self.consent.take(shown) {
+        for superseded in snapshot.changes.iter().filter(|it| is_superseded(it)) {
+            self.consent.give_back(&superseded.name_any());
+        }
+        if !self.consent.take(&name, shown) {
             output::say(if removes_addresses(shown) {
                 "The new addresses are in use. Check that you reach every node there, before the old ones go:".to_owned()
             } else {
@@ -216,7 +223,7 @@ impl Rollout<'_> {
                 )));
             }
             self.consent = Consent::to(&answer);
-            self.consent.take(shown);
+            self.consent.take(&name, shown);
         }
         self.follower.approve(change).await?;
         Ok(State::Working(format!("{name}: approved")))

@@ -79,18 +79,21 @@ async fn plan_of(change: Value) -> crate::output::render::plan_output::PlanOutpu
 
 /// Follows a rollout in which `shown` was accepted and `actual` waits. Returns the approvals.
 async fn follow(shown: Value, actual: Value, reply: Option<&str>) -> usize {
-    let server = waiting(actual);
+    let consent = Consent::to(&Box::pin(plan_of(shown)).await);
+    follow_on(&waiting(actual), consent, reply).await
+}
+
+async fn follow_on(server: &Shared, consent: Consent, reply: Option<&str>) -> usize {
     let file = file(fake::cluster());
     let args = args(reply.is_none());
-    let target = Target { client: fake::client(&server), namespace: "pve".into(), file: &file };
-    let consent = Consent::to(&Box::pin(plan_of(shown)).await);
+    let target = Target { client: fake::client(server), namespace: "pve".into(), file: &file };
     let follower = Follower::new(&target.client, "pve", "prod", args.timeout);
     let detail = Detail::Stages { has_diffs: false };
     let applied = file.value.clone();
     let rollout =
         Rollout { target: &target, follower, detail, may_ask: !args.yes, applied, consent };
     Box::pin(replying(reply.as_slice(), rollout.follow())).await.0.unwrap();
-    approvals(&server)
+    approvals(server)
 }
 
 #[tokio::test]
@@ -136,13 +139,47 @@ async fn a_change_is_approved_only_if_its_content_was_shown() {
     assert_eq!(follow(shown(), other_keys(), Some("y")).await, 1);
 }
 
+/// The change with a stage that disarms HA before its own, and one that arms it afterwards.
+fn with_ha_stages(mut change: Value) -> Value {
+    let stages = &mut change["spec"]["plan"]["stages"];
+    let switch = |action: &str| {
+        json!({"summary": action, "risk": "Live", "course": "Local", "confirmTimeoutSeconds": 120,
+               "config": stages[0]["config"], "actions": [{"host": "n1", "actions": [{action: {}}]}]})
+    };
+    *stages = json!([switch("disarmHa"), stages[0], switch("armHa")]);
+    change
+}
+
+/// A watchdog opens again some seconds after the previous change, and closes when HA has no work.
+#[tokio::test]
+async fn the_same_work_is_approved_whether_or_not_ha_has_to_be_disarmed_for_it() {
+    let plain = || fake::change(7, "NodeRestart");
+    assert_eq!(follow(plain(), with_ha_stages(plain()), None).await, 1);
+    assert_eq!(follow(with_ha_stages(plain()), plain(), None).await, 1);
+}
+
+#[tokio::test]
+async fn the_consent_to_a_superseded_change_passes_to_its_successor() {
+    for (outcome, expected) in [("Superseded", 1), ("RolledBack", 0)] {
+        let answer = plan_of(fake::change(7, "NodeRestart")).await;
+        let mut consent = Consent::to(&answer);
+        assert!(consent.take("prod-7", answer.plan.as_ref().unwrap()));
+        let mut ended = fake::change(7, "NodeRestart");
+        ended["status"] = json!({"outcome": outcome});
+        let successor = fake::change(8, "NodeRestart");
+        let server =
+            fake::server(&[cluster("Reconciling", "WaitingForApproval"), ended, successor]);
+        assert_eq!(follow_on(&server, consent, None).await, expected, "{outcome}");
+    }
+}
+
 #[tokio::test]
 async fn a_retry_and_a_recovery_are_not_approved() {
     let answer = plan_of(fake::change(7, "Outage")).await;
     let mut consent = Consent::to(&answer);
     let change = answer.plan.as_ref().unwrap();
-    assert!(consent.take(change));
-    assert!(!consent.take(change));
+    assert!(consent.take("prod-7", change));
+    assert!(!consent.take("prod-8", change));
     let recovery = || fake::change(7, "Recovery");
     assert_eq!(follow(recovery(), recovery(), None).await, 0);
 }
