@@ -32,21 +32,4 @@ impl BuildConflict {
         }
         (secauth.is_none() && cipher.is_none()).then_some(Self::DefaultCipher)
     }
-
-    /// Describes what an upgrade would do to the cluster.
-    pub fn upgrade_warning(self) -> String {
-        let stops = "an upgrade to corosync 3.2 would stop corosync on each upgraded node";
-        match self {
-            Self::Transport(transport) => {
-                format!("{stops}, because its default build has no {transport}")
-            }
-            Self::EncryptionOff => {
-                format!("{stops}, because its default build requires encryption")
-            }
-            Self::DefaultCipher => "an upgrade to corosync 3.2 would split the cluster, because \
-                                    corosync.conf sets no cipher and only the upgraded nodes \
-                                    would encrypt"
-                .to_owned(),
-        }
-    }
 }

@@ -54,7 +54,7 @@ pub fn propose(situation: Situation<'_>) -> Proposal {
     Proposal { planned, obstacle, remarks }
 }
 
-fn remarks(Planned { report, plan }: &Planned, situation: Situation<'_>) -> Vec<Remark> {
+fn remarks(Planned { report, .. }: &Planned, situation: Situation<'_>) -> Vec<Remark> {
     let Situation { desired, observed, setup, .. } = situation;
     let mut first = Vec::new();
     first.extend(baseline::remarks(situation));
@@ -62,7 +62,7 @@ fn remarks(Planned { report, plan }: &Planned, situation: Situation<'_>) -> Vec<
     first.extend(datacenter::plan::remarks(desired, observed));
     let mut last = Vec::new();
     last.extend(quorum_options::remark(observed));
-    last.extend(corosync_build::remark(desired, observed, plan.is_some()));
+    last.extend(corosync_build::remark(desired, observed));
     last.extend(preflight::remarks(desired, observed));
     last.extend(shared_nic::remarks(desired, observed));
     if report.state != State::Settled && !setup.sets_management() {

@@ -43,7 +43,7 @@ fn links(cluster: &Cluster<'_>, config: &Config) -> Option<Problem> {
             Code::OldTransport,
             format!("The cluster uses the transport {transport}"),
         )
-        .because("It has one link and no encryption, and a default build of corosync 3.2 lacks it.")
+        .because("It has one link and no encryption.")
         .then("set `totem.transport: Knet` in the spec, which stops corosync on all nodes at once");
         return Some(problem);
     }

@@ -1,7 +1,8 @@
-//! Hosts with corosync 3.2, whose default build has only knet and always encrypts.
+//! Hosts whose corosync 3.2 is a default build, which has only knet and always encrypts. Proxmox's
+//! package is none.
 
 use super::goldens::{round, settles};
-use super::transport::{on_udpu, to_knet, to_udpu};
+use super::transport::{on_udpu, to_udpu};
 use super::world::World;
 use crate::change::feature::Feature;
 use crate::conf::{Cipher, Hash};
@@ -49,45 +50,10 @@ fn refused(world: &World, cause: Cause) -> String {
 }
 
 #[test]
-fn warns_of_the_upgrade_until_the_advice_is_followed() {
-    for (lines, effect) in [
-        ("", "would split the cluster"),
-        ("  crypto_hash: sha256\n", "would split the cluster"),
-        ("  secauth: off\n", "would stop corosync"),
-        ("  secauth: on\n  crypto_cipher: none\n", "would stop corosync"),
-    ] {
-        let mut world = cluster(3, lines);
-        settles(&world);
-        let warning = remarks(&world);
-        assert!(warning.starts_with(&format!("an upgrade to corosync 3.2 {effect}")), "{warning}");
-        assert!(
-            warning.contains("`spec.totem.crypto: {cipher: AES256, hash: SHA256}`"),
-            "{warning}"
-        );
-
-        set_crypto(&mut world, Cipher::Aes256, Hash::Sha256);
-        round(&mut world);
-        settles(&world);
+fn nothing_is_forecast_for_an_upgrade() {
+    for world in [cluster(3, ""), cluster(3, "  secauth: off\n"), on_udpu(3)] {
         assert_eq!(remarks(&world), "");
     }
-}
-
-#[test]
-fn warns_a_udpu_cluster_until_it_is_on_knet() {
-    let warning = remarks(&on_udpu(3));
-    assert!(warning.contains("has no udpu") && warning.contains("transport: Knet"), "{warning}");
-    let mut world = to_knet(3);
-    round(&mut world);
-    assert_eq!(remarks(&world), "");
-}
-
-#[test]
-fn the_warning_names_the_hosts_without_an_authkey() {
-    let mut world = cluster(3, "");
-    world.host(3).authkey = None;
-    assert!(remarks(&world).contains("copy /etc/corosync/authkey from n1 to n3, then set"));
-    (world.host(1).authkey, world.host(2).authkey) = (None, None);
-    assert!(remarks(&world).contains("run `corosync-keygen` on n1"));
 }
 
 #[test]
@@ -140,17 +106,19 @@ fn a_default_build_refuses_a_spec_without_encryption() {
 }
 
 #[test]
-fn udpu_needs_a_build_that_is_known_to_have_it() {
+fn udpu_is_refused_only_for_a_build_that_is_known_to_lack_it() {
     let only_unencrypted: &[_] = &[Feature::CorosyncUnencrypted, Feature::CorosyncWithoutUdpu];
-    for build in [DEFAULT_BUILD, only_unencrypted, &[]] {
+    for build in [DEFAULT_BUILD, only_unencrypted] {
         let mut world = to_udpu();
         upgrade(&mut world, &[1, 2, 3], build);
         assert!(refused(&world, Cause::TransportNotBuiltIn).contains("is built without udpu"));
     }
-    let mut world = to_udpu();
-    upgrade(&mut world, &[1, 2, 3], FULL_BUILD);
-    round(&mut world);
-    settles(&world);
+    for build in [FULL_BUILD, &[]] {
+        let mut world = to_udpu();
+        upgrade(&mut world, &[1, 2, 3], build);
+        round(&mut world);
+        settles(&world);
+    }
 }
 
 #[test]

@@ -1,10 +1,9 @@
-//! Lints for encryption: settings that corosync 3 rejects, unencrypted traffic, and settings that
-//! do not survive an upgrade to corosync 3.2.
+//! Lints for encryption: settings that corosync 3 rejects, and unencrypted traffic.
 
 use super::facts::Facts;
+use crate::conf::Transport;
 use crate::conf::lint::Code;
 use crate::conf::lint::report::{Report, quoted};
-use crate::conf::{BuildConflict, Transport};
 
 static CIPHER_WITHOUT_HASH: Code = Code {
     name: "cipher-without-hash",
@@ -35,29 +34,30 @@ static UNENCRYPTED: Code = Code {
     title: "The cluster's traffic is neither encrypted nor signed",
     explanation: "Unlike corosync 2, corosync 3 does not encrypt by default. It needs `secauth: \
                   on`, or `crypto_cipher` and `crypto_hash`. Without them, any host on the \
-                  network can join the cluster and write to /etc/pve. A default build of \
-                  corosync 3.2 always encrypts: see `upgrade-splits-cluster` and \
-                  `upgrade-stops-corosync`.",
+                  network can join the cluster and write to /etc/pve.",
     source: "corosync.conf(5); measured on corosync 3.1.7",
 };
+// No file gets these two, because Proxmox's corosync is no default build. They stay for `--explain`.
 static UPGRADE_SPLITS: Code = Code {
     name: "upgrade-splits-cluster",
-    title: "An upgrade to corosync 3.2 would split the cluster",
+    title: "A default build of corosync 3.2 would split the cluster",
     explanation: "Without `secauth` and `crypto_cipher`, corosync 3.1 does not encrypt, and a \
                   default build of 3.2 uses aes256 and sha256. The package upgrade restarts \
                   corosync, and the upgraded node cannot communicate with the others. Without an \
                   authkey it does not start. `corosync -v` lists `enforce_encryption` for such a \
-                  build. `secauth: on` means the same in both versions, and a reload applies it.",
+                  build. `secauth: on` means the same in both versions, and a reload applies it. \
+                  Proxmox's package is no such build, so no file gets this finding.",
     source: "measured on corosync's development branch of August 2026",
 };
 static UPGRADE_STOPS: Code = Code {
     name: "upgrade-stops-corosync",
-    title: "corosync 3.2 would not start",
+    title: "A default build of corosync 3.2 would not start",
     explanation: "A default build of corosync 3.2 has no udp or udpu, and needs a cipher and a \
                   hash. It reports an invalid transport, cipher or hash type, or `corosync is \
                   compiled to require enabled encryption`. The package upgrade restarts corosync, \
                   so the node leaves the cluster. `corosync -v` lists `without_udpu` and \
-                  `enforce_encryption` for such a build.",
+                  `enforce_encryption` for such a build. \
+                  Proxmox's package is no such build, so no file gets this finding.",
     source: "measured on corosync's development branch of August 2026",
 };
 
@@ -110,7 +110,6 @@ pub(super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
         let written = stored.get("totem.secauth").map(|secauth| quoted(secauth.text));
         let why = match written {
             Some(written) => format!(" (`secauth` is {written})"),
-            None if line.is_none() => " before corosync 3.2".to_owned(),
             None => String::new(),
         };
         let signed = if hash { "signed but not encrypted" } else { "neither encrypted nor signed" };
@@ -120,30 +119,4 @@ pub(super) fn check(facts: &Facts<'_, '_>, report: &mut Report) {
         );
         report.advises(&UNENCRYPTED, line, message);
     }
-    check_upgrade(facts, line, report);
-}
-
-/// These findings are advice, because the file works on every version before 3.2. `line` is that of
-/// the encryption settings.
-fn check_upgrade(facts: &Facts<'_, '_>, line: Option<usize>, report: &mut Report) {
-    let stored = facts.stored;
-    let Some(conflict) = BuildConflict::find(|key| stored.text(&format!("totem.{key}"))) else {
-        return;
-    };
-    let is_none = |key: &&str| stored.text(&format!("totem.{key}")) == Some(b"none");
-    let overrides = ["crypto_cipher", "crypto_hash"].into_iter().filter(is_none);
-    let mut steps: Vec<_> = overrides.map(|key| format!("remove `{key}: none`")).collect();
-    let (code, line) = match conflict {
-        BuildConflict::Transport(_) => {
-            let convert = "convert the file with `kubectl pvecm conf convert FILE --to knet`";
-            steps.insert(0, convert.to_owned());
-            (&UPGRADE_STOPS, stored.line("totem.transport"))
-        }
-        BuildConflict::EncryptionOff => (&UPGRADE_STOPS, line.or(stored.line("totem.crypto_hash"))),
-        BuildConflict::DefaultCipher => (&UPGRADE_SPLITS, None),
-    };
-    steps.push("give every node the same authkey and set `secauth: on` in `totem`".to_owned());
-    let message =
-        format!("{}; before the upgrade, {}", conflict.upgrade_warning(), steps.join(", "));
-    report.advises(code, line, message);
 }

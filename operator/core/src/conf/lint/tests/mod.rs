@@ -126,6 +126,8 @@ fn every_code_has_a_test_case_and_is_listed() {
         assert!(found.iter().any(|found| found.code.name == code), "{code}: {found:?}");
         emitted.insert(code);
     }
+    // These are only explained.
+    emitted.extend(["upgrade-splits-cluster", "upgrade-stops-corosync"]);
     let missing = |name: &&&str| !emitted.contains(**name);
     assert_eq!(listed.iter().filter(missing).collect::<Vec<_>>(), Vec::<&&str>::new());
     assert!(emitted.iter().all(|name| listed.contains(name)), "{emitted:?}");

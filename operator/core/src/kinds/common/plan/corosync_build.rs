@@ -1,11 +1,10 @@
 //! Compares the spec and corosync.conf with the way the hosts' corosync was built.
 //!
-//! A default build of corosync 3.2 has only knet, and always encrypts (corosync.md 14). A package
-//! upgrade restarts corosync without asking the operator, so the warning has to come before it.
+//! A default build of corosync 3.2 has only knet, and always encrypts (corosync.md 14). Proxmox's
+//! package has neither restriction, so only what `corosync -v` lists counts.
 
 use super::baseline;
 use super::baseline::{Baseline, Member, host_list};
-use crate::change::feature::Feature;
 use crate::conf::{BuildConflict, Cipher, Document};
 use crate::reason::{Cause, Cure, Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
@@ -57,13 +56,8 @@ pub(crate) fn refuse_joiner(joiner: &Member<'_>, baseline: &Baseline<'_>) -> Res
     Err(obstacle(conflict, format!("{host} cannot join: {problem}")))
 }
 
-/// Warns of what an upgrade would do to the cluster, or explains what it has done. The warning is
-/// left out if the spec follows its advice already and a change is planned.
-pub(crate) fn remark(
-    desired: &DesiredCluster,
-    observed: &ObservedCluster,
-    has_plan: bool,
-) -> Option<String> {
+/// Explains what a restricted build on some members has done to the cluster.
+pub(crate) fn remark(desired: &DesiredCluster, observed: &ObservedCluster) -> Option<String> {
     let is_member = |host: &Member<'_>| host.view.connected && !host.view.is_empty();
     let members: Vec<_> = hosts(desired, observed).filter(is_member).collect();
     // After a split, no node may have quorum.
@@ -73,41 +67,7 @@ pub(crate) fn remark(
     let conflict = conflict_of(&Document::parse(text.as_bytes()))?;
     let (affected, others): (Vec<_>, Vec<_>) =
         members.into_iter().partition(|member| is_affected(member, conflict));
-    if affected.is_empty() {
-        // A valid spec has a cipher only together with a hash, and only on knet.
-        let encrypts = desired.totem.cipher.is_some_and(|cipher| cipher != Cipher::None);
-        upgrade_warning(conflict, &others).filter(|_| !(has_plan && encrypts))
-    } else {
-        upgrade_damage(conflict, &affected, &others)
-    }
-}
-
-fn upgrade_warning(conflict: BuildConflict, members: &[Member<'_>]) -> Option<String> {
-    let build_option = match conflict {
-        BuildConflict::Transport(_) => Feature::CorosyncUdpu,
-        BuildConflict::EncryptionOff | BuildConflict::DefaultCipher => Feature::CorosyncUnencrypted,
-    };
-    // Such hosts are upgraded already, to a build that keeps the earlier behaviour.
-    if members.iter().all(|member| member.view.fitness.supports(build_option)) {
-        return None;
-    }
-    let (keyless, with_key): (Vec<Member<'_>>, Vec<_>) =
-        members.iter().partition(|member| member.view.authkey.is_none());
-    let provide_key = match (keyless.first(), with_key.first()) {
-        (None, _) => String::new(),
-        (Some(_), Some(source)) => format!(
-            "copy /etc/corosync/authkey from {} to {}, then ",
-            source.node.host,
-            names(&keyless)
-        ),
-        (Some(first), None) => format!(
-            "run `corosync-keygen` on {}, copy /etc/corosync/authkey to the other nodes, then ",
-            first.node.host
-        ),
-    };
-    let warning = conflict.upgrade_warning();
-    let edit = spec_edit(conflict);
-    Some(format!("{warning}; before the upgrade, {provide_key}{edit}"))
+    if affected.is_empty() { None } else { upgrade_damage(conflict, &affected, &others) }
 }
 
 /// The advice only restarts corosync on nodes without quorum, so that HA fences no further node.
