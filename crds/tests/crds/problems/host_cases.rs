@@ -44,6 +44,20 @@ fn a_predicted_failure_of_ssh_counts_only_if_the_login_fails_in_that_way() {
 }
 
 #[test]
+fn pvecm_renews_the_authority_and_a_certificate_from_a_replaced_one() {
+    let mut host = Host::healthy();
+    let certificate = host.certificates().node.as_mut().unwrap();
+    let replaced = "O=PVE Cluster Manager CA,OU=1,CN=Proxmox Virtual Environment";
+    (certificate.issuer, certificate.expires_secs) = (replaced.to_owned(), DAY_SECS);
+    assert_eq!(host.trust().foreign_issuer(), None);
+    host.inspection.now_secs = 360 * DAY_SECS;
+    let problems = host.problems();
+    let expiry = problems.iter().find(|it| it.code == Code::AuthorityExpires).unwrap();
+    let advice = expiry.description();
+    assert!(advice.contains("`pvecm updatecerts`") && !advice.contains("away"), "{advice}");
+}
+
+#[test]
 fn a_certificate_for_one_day_from_another_authority_is_no_problem_until_its_last_hours() {
     let mut host = Host::healthy();
     let certificate = host.certificates().node.as_mut().unwrap();
@@ -289,9 +303,18 @@ const DAEMONS: &[Case<Host>] = &[
         host.inspection.stray_guests.insert(100, Some("n2".to_owned()));
         host.running_elsewhere.insert(100, "n2".to_owned());
     }),
-    (Code::HaStateNotReached, "`ha-manager set vm:100 --state disabled`", |host| {
-        host.fail_ha_guest();
+    // The advice for a missing authkey would move the only database with its guests away.
+    (Code::RemovalUnfinished, "The error is: no space left", |host| {
+        (host.state.corosync, host.state.authkey) = (None, None);
+        host.ledger.separation_error = Some("no space left".to_owned());
     }),
+    (
+        Code::HaStateNotReached,
+        "`ha-manager remove vm:100 && sleep 25 && ha-manager add vm:100`",
+        |host| {
+            host.fail_ha_guest();
+        },
+    ),
     // The way out of `error` would start a second instance.
     (Code::GuestWithoutConfig, "is in the directory of n2", |host| {
         host.fail_ha_guest();

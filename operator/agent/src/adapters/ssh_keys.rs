@@ -32,6 +32,10 @@ const UPDATE_TIMEOUT: Duration = Duration::from_secs(90);
 const LOCK: &str = "pvecm-ssh-keys";
 const LOCK_TIMEOUT_MS: u64 = 60_000;
 
+/// Proxmox VE holds this lock while it changes its authority or signs with it, and waits as long for it.
+const AUTHORITY_LOCK: &str = "domain-pve-root-ca";
+const AUTHORITY_TIMEOUT_MS: u64 = 10_000;
+
 /// Implements [`SshTrust`]: manages root's key, the host key and the cluster's key files.
 #[derive(Debug, Clone)]
 pub struct NodeTrust {
@@ -206,8 +210,23 @@ impl SshTrust for NodeTrust {
 
     fn reissue_authority(&self, keep: &dyn Fn(&[u8]) -> io::Result<()>) -> Result<(), HostError> {
         let path = self.cluster.root().join(authority::FILE);
+        let old = read(&path)?;
+        keep(old.as_bytes())?;
+        // Since pve-cluster 9.1.8, this renews the authority. It takes the authority's lock itself.
+        if self.tool.exists() {
+            let _keys = take(self.cluster.root(), LOCK, LOCK_TIMEOUT_MS)?;
+            if let Err(error) = self.with_pvecm(Arrival::Formed) {
+                tracing::warn!(%error, "pvecm has failed before the reissue of the authority");
+            }
+        }
+        let lock = take(self.cluster.root(), AUTHORITY_LOCK, AUTHORITY_TIMEOUT_MS)?;
+        if read(&path)? != old {
+            return Ok(());
+        }
         let new = authority::reissued(self.cluster.root())?;
-        keep(read(&path)?.as_bytes())?;
+        if !lock.is_own() {
+            return Err(io::Error::other(format!("lost Proxmox VE's lock {AUTHORITY_LOCK}")).into());
+        }
         Ok(self.cluster.put(&path, new.as_bytes())?)
     }
 
@@ -225,18 +244,18 @@ impl SshTrust for NodeTrust {
             .map(|name| Revocation::of_peer(&name, own, keys))
             .collect();
         let options = asks_only();
-        let is_kept = |line: &&str| {
-            !line.starts_with(&options) && !others.iter().any(|other| other.matches(line))
+        let is_kept = |line: &&[u8]| {
+            let line = String::from_utf8_lossy(line);
+            !line.starts_with(&options) && !others.iter().any(|other| other.matches(&line))
         };
-        let text = String::from_utf8_lossy(&bytes);
-        let kept: String = text.split_inclusive('\n').filter(is_kept).collect();
+        let kept: Vec<_> = bytes.split_inclusive(|byte| *byte == b'\n').filter(is_kept).collect();
         let mut file = File::options()
             .create(true)
             .write(true)
             .truncate(true)
             .mode(0o600)
             .open(self.kept())?;
-        file.write_all(kept.as_bytes())?;
+        file.write_all(&kept.concat())?;
         file.sync_all()
     }
 
@@ -474,5 +493,49 @@ mod tests {
         symlink(&trust.tool, &trust.systemctl).unwrap();
         trust.reload_daemons().unwrap();
         assert!(done.exists());
+    }
+
+    #[test]
+    fn kept_keys_have_their_unknown_options_and_bytes_that_are_not_utf8() {
+        let root = tempfile::tempdir().unwrap();
+        let trust = machine(root.path());
+        fs::create_dir_all(root.path().join("pve/nodes/n2")).unwrap();
+        let keys = b"future=\"x\" ssh-future AAAAme ren\xe9\n";
+        fs::write(trust.authorized(), keys).unwrap();
+        trust.keep_keys(&[]).unwrap();
+        assert_eq!(fs::read(trust.kept()).unwrap(), keys);
+        assert!(matches!(share(&trust, Arrival::Joined), Err(HostError::KeyFileNotUtf8(_))));
+        assert_eq!(fs::read(trust.authorized()).unwrap(), keys);
+    }
+
+    /// Reissues an authority beside a `pvecm` that does this in /etc/pve, and returns the new one.
+    fn reissue(does: &str) -> Result<String, HostError> {
+        let root = tempfile::tempdir().unwrap();
+        let pve = root.path().join("pve");
+        let trust = with_tool(root.path(), &format!("cd {}; {does}", pve.display()));
+        let create = "mkdir nodes; openssl req -x509 -nodes -days 1 -subj /CN=Cluster -newkey ec \
+            -pkeyopt ec_paramgen_curve:P-256 -keyout priv/pve-root-ca.key -out pve-root-ca.pem";
+        let mut shell = Command::new("sh");
+        shell.current_dir(&pve).args(["-ec", create]);
+        run(shell).unwrap();
+        let old = fs::read(pve.join(authority::FILE)).unwrap();
+        let backup = root.path().join("backup");
+        trust.reissue_authority(&|bytes| fs::write(&backup, bytes))?;
+        let new = read(&pve.join(authority::FILE))?;
+        assert_ne!(new.as_bytes(), old);
+        assert_eq!(fs::read(backup).unwrap(), old);
+        Ok(new)
+    }
+
+    #[test]
+    fn the_authority_is_left_to_a_pvecm_that_renews_it() {
+        assert_eq!(reissue("echo \"$*\" >pve-root-ca.pem").unwrap(), "updatecerts\n");
+    }
+
+    #[test]
+    fn beside_an_older_pvecm_the_authority_is_reissued_under_proxmoxs_lock() {
+        assert!(reissue("true").unwrap().contains("BEGIN CERTIFICATE"));
+        let error = reissue("mkdir priv/lock/domain-pve-root-ca").unwrap_err().to_string();
+        assert!(error.contains("priv/lock/domain-pve-root-ca"), "{error}");
     }
 }

@@ -19,7 +19,8 @@ pub trait SshTrust: Send + Sync {
     /// Makes pvedaemon and pveproxy read the node's certificate again.
     fn reload_daemons(&self) -> Result<(), HostError>;
     /// Replaces the certificate of the cluster's authority by one with its key and subject, for ten
-    /// years and with `keyUsage`. `keep` first gets the old one. No node's certificate becomes invalid.
+    /// years and with `keyUsage`. `keep` first gets the old one. This is left to `pvecm` where that
+    /// does it. Otherwise no node's certificate becomes invalid.
     fn reissue_authority(&self, _keep: &dyn Fn(&[u8]) -> io::Result<()>) -> Result<(), HostError> {
         Err(io::Error::from(io::ErrorKind::Unsupported).into())
     }

@@ -394,12 +394,16 @@ pub enum ProgramFault {
 }
 
 impl TrustFiles {
-    /// The authority that has issued pve-ssl.pem, if that is not the cluster's.
+    /// The authority that has issued pve-ssl.pem, if that is neither the cluster's nor one that
+    /// `pvecm ca rotate` has replaced.
     #[must_use]
     pub fn foreign_issuer(&self) -> Option<&str> {
         let NodeCertificates { authority, node, .. } = self.certificates.as_ref()?;
         let issuer = &node.as_ref()?.issuer;
-        (*issuer != authority.as_ref()?.subject).then_some(issuer)
+        let is_of_proxmox = ["CN=Proxmox Virtual Environment", "O=PVE Cluster Manager CA"]
+            .iter()
+            .all(|part| issuer.split(',').any(|it| it == *part));
+        (*issuer != authority.as_ref()?.subject && !is_of_proxmox).then_some(issuer)
     }
 }
 

@@ -209,8 +209,8 @@ fn unfit_authority(
     };
     Some(problem.then(if is_own {
         format!(
-            "move /etc/pve/pve-root-ca.pem away and run `{RENEW}` on each node in turn, which \
-             changes each node's fingerprint"
+            "run `{UPDATE}` on one node, which renews it with its present key if that node has \
+             pve-cluster 9.1.8 or later"
         )
     } else {
         format!("get a new one from its issuer, {issuer}")
