@@ -43,7 +43,7 @@ same_variants!(
 same_variants!(
     SettingKind, pvecm_core::pve::node_settings::SettingKind:
     SdnZone, SdnExitNode, SdnController, SdnFabric, PciMapping, UsbMapping, DirectoryMapping,
-    CronBackupJob
+    CronBackupJob, MultipathLun
 );
 same_variants!(StorageScope, pvecm_core::pve::guest_import::storage::StorageScope: Local, Shared, Ceph);
 same_variants!(

@@ -50,4 +50,6 @@ pub enum SettingKind {
     DirectoryMapping,
     /// A backup job in vzdump.cron.
     CronBackupJob,
+    /// A LUN in multipath.cfg that is restricted to some nodes.
+    MultipathLun,
 }

@@ -1,4 +1,5 @@
-//! Settings that name a node in the SDN configuration, the resource mappings and vzdump.cron.
+//! Settings that name a node in the SDN configuration, the resource mappings, multipath.cfg and
+//! vzdump.cron.
 //!
 //! They block a removal as [`crate::pve::references`] do, but the operator never edits them: an SDN
 //! change only takes effect when it reloads the network on all nodes. They have their own type
@@ -26,6 +27,8 @@ pub enum SettingKind {
     DirectoryMapping,
     /// A backup job in the legacy cron format.
     CronBackupJob,
+    /// A LUN whose multipath map only some nodes assemble.
+    MultipathLun,
 }
 
 /// One setting that names a node.
@@ -48,6 +51,7 @@ impl SettingKind {
         Self::UsbMapping,
         Self::DirectoryMapping,
         Self::CronBackupJob,
+        Self::MultipathLun,
     ];
 
     /// The file that contains such settings, relative to /etc/pve.
@@ -61,23 +65,27 @@ impl SettingKind {
             Self::UsbMapping => "mapping/usb.cfg",
             Self::DirectoryMapping => "mapping/directory.cfg",
             Self::CronBackupJob => "vzdump.cron",
+            Self::MultipathLun => "multipath.cfg",
         }
     }
 
-    /// Whether one line of a section names the node.
+    /// Whether one line of a section names the node. Any key with `node` in its name may list nodes.
     fn names(self, line: &str, node: &str) -> bool {
         let mut words = line.split([' ', '\t', ',', ';']).filter(|word| !word.is_empty());
         let Some(key) = words.next() else { return false };
+        let is_for_exit = ["exitnodes", "exitnodes-primary"].contains(&key);
         match self {
-            Self::SdnZone => key == "nodes" && words.any(|word| word == node),
-            Self::SdnExitNode => {
-                ["exitnodes", "exitnodes-primary"].contains(&key) && words.any(|word| word == node)
+            Self::SdnExitNode => is_for_exit && words.any(|word| word == node),
+            Self::PciMapping | Self::UsbMapping | Self::DirectoryMapping if key == "map" => {
+                words.any(|word| word.strip_prefix("node=") == Some(node))
             }
-            Self::SdnController => {
-                ["node", "nodes"].contains(&key) && words.any(|word| word == node)
-            }
-            Self::PciMapping | Self::UsbMapping | Self::DirectoryMapping => {
-                key == "map" && words.any(|word| word.strip_prefix("node=") == Some(node))
+            Self::SdnZone
+            | Self::SdnController
+            | Self::PciMapping
+            | Self::UsbMapping
+            | Self::DirectoryMapping
+            | Self::MultipathLun => {
+                key.contains("node") && !is_for_exit && words.any(|word| word == node)
             }
             Self::SdnFabric | Self::CronBackupJob => false,
         }
@@ -93,7 +101,8 @@ impl NodeSetting {
             SettingKind::SdnZone
             | SettingKind::PciMapping
             | SettingKind::UsbMapping
-            | SettingKind::DirectoryMapping => !separates,
+            | SettingKind::DirectoryMapping
+            | SettingKind::MultipathLun => !separates,
             SettingKind::SdnExitNode
             | SettingKind::SdnController
             | SettingKind::SdnFabric
@@ -113,6 +122,7 @@ impl fmt::Display for NodeSetting {
             SettingKind::UsbMapping => "USB mapping",
             SettingKind::DirectoryMapping => "directory mapping",
             SettingKind::CronBackupJob => "backup job in vzdump.cron at line",
+            SettingKind::MultipathLun => "multipath LUN",
         };
         write!(f, "{noun} {}", self.name)
     }
@@ -129,7 +139,8 @@ pub fn settings_of(kind: SettingKind, contents: &str, node: &str) -> BTreeSet<No
         | SettingKind::SdnController
         | SettingKind::PciMapping
         | SettingKind::UsbMapping
-        | SettingKind::DirectoryMapping => sections(kind, contents, node),
+        | SettingKind::DirectoryMapping
+        | SettingKind::MultipathLun => sections(kind, contents, node),
     };
     names.into_iter().map(|name| NodeSetting { kind, name }).collect()
 }
@@ -141,7 +152,8 @@ fn sections(kind: SettingKind, contents: &str, node: &str) -> Vec<String> {
     let mut section = None;
     for line in contents.lines().filter(|line| !line.starts_with('#')) {
         if !line.starts_with(char::is_whitespace) {
-            section = line.rsplit(':').next().map(str::trim).filter(|name| !name.is_empty());
+            let name = line.split_once(':').map_or(line, |(_, name)| name).trim();
+            section = Some(name).filter(|name| !name.is_empty());
         } else if kind.names(line, node) {
             found.extend(section.map(str::to_owned));
         }
@@ -211,5 +223,24 @@ mod tests {
                     --all 1 --node n4 --quiet 1\n0 3 * * *  root #vzdump 100 --node 'n4'\n0 4 * * \
                     *  root vzdump --node n40\n";
         assert_eq!(names(SettingKind::CronBackupJob, cron), ["4", "5"]);
+    }
+
+    fn described(file: &str, contents: &str) -> Vec<String> {
+        let kinds = SettingKind::ALL.iter().filter(|kind| kind.file() == file);
+        kinds.flat_map(|kind| settings_of(*kind, contents, "n4")).map(|it| it.to_string()).collect()
+    }
+
+    #[test]
+    fn a_multipath_lun_is_restricted_to_nodes() {
+        let luns = "wwid: eui:36001\n\tnodes n1,n4\n\nwwid: 36002\n\talias n4\n";
+        assert_eq!(described("multipath.cfg", luns), ["multipath LUN eui:36001"]);
+    }
+
+    #[test]
+    fn an_unknown_key_for_nodes_names_them_too() {
+        let zones = "future: lan\n\tspare-nodes n1,n4\n";
+        assert_eq!(described("sdn/zones.cfg", zones), ["SDN zone lan"]);
+        let mappings = "gpu\n\tmap future=x,node=n4\n\nnic\n\tspare-node n4\n";
+        assert_eq!(described("mapping/pci.cfg", mappings), ["PCI mapping gpu", "PCI mapping nic"]);
     }
 }

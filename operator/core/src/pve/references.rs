@@ -108,6 +108,11 @@ pub fn references(kind: ReferenceKind, text: &str, node: &str) -> BTreeSet<Refer
         let names_others = kind.is_list() && line.tokens().any(|token| name_of(token) != node);
         found.entry(section).and_modify(|all| *all &= names_others).or_insert(names_others);
     }
+    // It is not known what an unknown key means without the node, so only the administrator edits it.
+    let is_unknown = |key: &str| key.contains("node") && !kind.keys().contains(&key);
+    for (section, _) in values_of(text, is_unknown).filter(|(_, line)| line.names(node)) {
+        found.insert(section, false);
+    }
     let reference =
         |(name, names_others): (&str, _)| Reference { kind, name: name.to_owned(), names_others };
     found.into_iter().map(reference).collect()
@@ -225,6 +230,13 @@ impl<'a> Value<'a> {
 
 /// Every value that may name nodes, with the name of its section.
 fn values(kind: ReferenceKind, text: &str) -> impl Iterator<Item = (&str, Value<'_>)> {
+    values_of(text, move |key| kind.keys().contains(&key))
+}
+
+fn values_of(
+    text: &str,
+    is_wanted: impl Fn(&str) -> bool,
+) -> impl Iterator<Item = (&str, Value<'_>)> {
     let mut section = None;
     let mut at = 0;
     text.split_inclusive('\n').filter_map(move |line| {
@@ -240,7 +252,7 @@ fn values(kind: ReferenceKind, text: &str) -> impl Iterator<Item = (&str, Value<
         let (key, behind) = line.trim().split_once(char::is_whitespace)?;
         let value = behind.trim_start();
         let at = begins + line.trim_end().len() - value.len();
-        kind.keys().contains(&key).then_some((section?, Value { value, at }))
+        is_wanted(key).then_some((section?, Value { value, at }))
     })
 }
 
@@ -379,5 +391,16 @@ mod tests {
         let files: BTreeSet<_> = ReferenceKind::ALL.map(ReferenceKind::file).into();
         let plurals: BTreeSet<_> = ReferenceKind::ALL.map(ReferenceKind::plural).into();
         assert_eq!((files.len(), plurals.len()), (7, 7));
+    }
+
+    #[test]
+    fn an_unknown_key_for_nodes_is_reported_and_never_edited() {
+        let rules = "future: near\n\tnodes n1,n4:x\n\tspare-nodes n2,n4\n\tstrict maybe\n";
+        let found = Vec::from_iter(references(ReferenceKind::HaRule, rules, "n4"));
+        assert!(matches!(found[..], [Reference { names_others: false, .. }]), "{found:?}");
+        let removed = remove_node(ReferenceKind::HaRule, rules, "n4", &["near"].into());
+        assert_eq!(removed, Ok(rules.replace(",n4:x", "")));
+        let renamed = rename_node(ReferenceKind::HaRule, rules, "n4", "b1");
+        assert_eq!(renamed, rules.replace("n4:x", "b1:x"));
     }
 }

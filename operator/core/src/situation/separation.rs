@@ -12,6 +12,7 @@ use crate::change::{Departure, Tombstone};
 use crate::conf::Config;
 use crate::ids::NodeId;
 use crate::pve::references::{Reference, ReferenceKind};
+use crate::pve::schema;
 use crate::pve::sections::{Section, sections};
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::observed::{HostView, ObservedCluster};
@@ -79,10 +80,18 @@ pub fn outlasts_removal(reference: &Reference) -> bool {
     reference.kind == ReferenceKind::HaResource
 }
 
-/// The storages in storage.cfg that this node shares with another node.
+/// The storages in storage.cfg that this node shares with another node. One with an unknown key or
+/// value counts as shared.
 #[must_use]
 pub fn shared_storages(text: &str, node: &str) -> BTreeSet<String> {
-    let shared = sections(text).filter(|storage| storage.is_shared() && storage.is_used(node));
+    // Proxmox VE skips a line with a value that it does not know.
+    let may_be_used = |storage: &Section<'_>| {
+        storage.is_used(node) || !matches!(storage.value("disable"), None | Some("" | "0" | "1"))
+    };
+    let may_be_shared = |storage: &Section<'_>| {
+        storage.is_shared() || schema::STORAGES.unknown_in(storage).is_some()
+    };
+    let shared = sections(text).filter(|storage| may_be_shared(storage) && may_be_used(storage));
     shared.map(|storage| storage.name.to_owned()).collect()
 }
 
@@ -167,5 +176,17 @@ mod tests {
         assert!(of(ReferenceKind::Storage, false));
         assert!(!of(ReferenceKind::Storage, true));
         assert!(!of(ReferenceKind::BackupJob, false) && !of(ReferenceKind::HaRule, false));
+    }
+
+    #[test]
+    fn a_storage_with_an_unknown_type_key_or_value_may_be_shared() {
+        for storage in [
+            "future: a\n",
+            "dir: a\n\tshared maybe\n",
+            "nfs: a\n\tdisable maybe\n",
+            "dir: a\n\tfuture 1\n",
+        ] {
+            assert_eq!(shared_storages(storage, "n3"), ["a".to_owned()].into(), "{storage}");
+        }
     }
 }

@@ -3,9 +3,10 @@
 use crate::host::saved_files::document::{Document, Texts, is_network, is_restored};
 
 /// What the files at or below these paths are for.
-const SUBJECTS: [(&str, &[&str]); 8] = [
+const SUBJECTS: [(&str, &[&str]); 9] = [
     ("Routing with FRR, which SDN and a mesh for Ceph use", &["/etc/frr/"]),
     ("iSCSI, whose targets know the initiator's name", &["/etc/iscsi/"]),
+    ("NVMe over Fabrics, whose targets know the host's NQN", &["/etc/nvme/"]),
     ("Multipath", &["/etc/multipath"]),
     ("The ID maps of containers", &["/etc/subuid", "/etc/subgid"]),
     ("Hook scripts and other snippets", &["/var/lib/vz/snippets/"]),
@@ -14,7 +15,7 @@ const SUBJECTS: [(&str, &[&str]); 8] = [
     ("Mounts and kernel settings", &["/etc/", "/usr/"]),
 ];
 /// The packages without which a saved setting has no effect.
-const PACKAGES: [&str; 8] = [
+const PACKAGES: [&str; 9] = [
     "ceph-mds",
     "ceph-mon",
     "ceph-osd",
@@ -22,6 +23,7 @@ const PACKAGES: [&str; 8] = [
     "libsasl2-modules",
     "multipath-tools",
     "nfs-kernel-server",
+    "nvme-cli",
     "open-iscsi",
 ];
 const ACCOUNTS: &str = "/etc/passwd";

@@ -183,6 +183,7 @@ fn what_is_left_to_do_is_listed() {
     machine.put("/etc/subuid", "same");
     for (path, text) in [
         ("/etc/frr/frr.conf", "router"),
+        ("/etc/nvme/hostnqn", "nqn.old"),
         ("/etc/subuid", "same"),
         ("/etc/passwd", "daemon:x:1:1::/:/bin/false\nanna:x:1000:1000::/home/anna:/bin/sh\n"),
         ("/var/lib/vz/snippets/hook", "#!/bin/sh"),
@@ -190,14 +191,15 @@ fn what_is_left_to_do_is_listed() {
         saved.files.insert(path.to_owned(), text.to_owned());
     }
     machine.fake.world().inject(crate::testing::Fault::PackagesMissing);
-    saved.packages.extend(["frr", "ceph-osd"].map(str::to_owned));
+    saved.packages.extend(["frr", "ceph-osd", "nvme-cli"].map(str::to_owned));
     let output = run_with(&machine, &saved, &agreed("eno3=nic2"), "").unwrap();
     for task in [
         "use: /etc/frr/frr.conf\n",
         "saved: anna\n",
         "snippets/hook",
         "ceph-volume",
-        "`apt install frr`",
+        "NQN: /etc/nvme/hostnqn\n",
+        "`apt install frr nvme-cli`",
     ] {
         assert!(output.contains(task), "{task}: {output}");
     }

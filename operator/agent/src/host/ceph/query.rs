@@ -40,6 +40,19 @@ pub(super) struct OsdMap {
     last_up_change: String,
 }
 
+impl OsdMap {
+    /// How long the manager's statistics may still lag. An OSD may just have stopped, unless the time
+    /// of the last change is known.
+    pub fn rest_of_lag_ms(&self, now: jiff::Timestamp) -> u64 {
+        let age_ms = match self.last_up_change.parse::<jiff::Timestamp>() {
+            Ok(changed) => now.as_millisecond() - changed.as_millisecond(),
+            Err(_) if self.osds.is_empty() => return 0,
+            Err(_) => 0,
+        };
+        u64::try_from(STATISTICS_LAG_MS - age_ms.max(0)).unwrap_or(0)
+    }
+}
+
 #[derive(Debug, Deserialize)]
 pub(super) struct Osd {
     osd: u32,
@@ -134,11 +147,9 @@ pub fn daemons_up(host: &Host) -> Result<BTreeSet<String>, CephError> {
 
 /// Fails if Ceph cannot do without the daemons that run here. A manager has no such check.
 pub async fn check_stop(host: &Host) -> Result<(), CephError> {
-    if let Ok(changed) = osd_map(host)?.last_up_change.parse::<jiff::Timestamp>() {
-        let age_ms = host.clock.time().as_millisecond() - changed.as_millisecond();
-        if let Ok(rest_ms) = u64::try_from(STATISTICS_LAG_MS - age_ms.max(0)) {
-            host.clock.sleep_ms(rest_ms).await;
-        }
+    let rest_ms = osd_map(host)?.rest_of_lag_ms(host.clock.time());
+    if rest_ms > 0 {
+        host.clock.sleep_ms(rest_ms).await;
     }
     let own = own_daemons(host);
     for kind in ["mon", "osd", "mds"] {

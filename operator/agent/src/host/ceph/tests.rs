@@ -1,7 +1,7 @@
 use futures::executor::block_on;
 
 use super::noout::{Goal, apply, may_be_set};
-use super::query::{check_stop, daemons_up};
+use super::query::{OsdMap, check_stop, daemons_up};
 use crate::ports::DiskFile;
 use crate::testing::FakeHost;
 
@@ -82,4 +82,12 @@ fn without_a_server_the_flag_goes_after_the_boot_and_not_after_a_restart_of_the_
     let earlier = br#"{"osds": ["osd.2"], "bootId": "earlier"}"#;
     fake.world().disk.insert(DiskFile::Noout, earlier.to_vec());
     assert_eq!(step(&fake, Goal::ClearAfterBoot), [false, false]);
+}
+
+#[test]
+fn an_unknown_state_is_not_up_and_an_unknown_time_may_be_now() {
+    let dump = r#"{"osds": [{"osd": 0, "state": ["future"]}], "last_up_change": "?", "future": 1}"#;
+    let map: OsdMap = serde_json::from_str(dump).unwrap();
+    assert!(!map.osds[0].is("up"));
+    assert_eq!(map.rest_of_lag_ms(jiff::Timestamp::MAX), 10_000);
 }

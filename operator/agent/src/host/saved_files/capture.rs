@@ -18,7 +18,7 @@ use crate::host::small_file::{self, Stored};
 use crate::ports::{Host, HostError};
 
 /// These depend on the disks, the packages or the release of an installation, so they are only shown.
-const SHOWN: [&str; 18] = [
+const SHOWN: [&str; 20] = [
     "/etc/aliases",
     "/etc/default/grub",
     "/etc/exports",
@@ -32,6 +32,8 @@ const SHOWN: [&str; 18] = [
     "/etc/modules",
     "/etc/multipath.conf",
     "/etc/multipath/wwids",
+    "/etc/nvme/hostid",
+    "/etc/nvme/hostnqn",
     "/etc/passwd",
     "/etc/postfix/main.cf",
     "/etc/subgid",
@@ -286,6 +288,7 @@ mod tests {
             "/etc/iscsi/initiatorname.iscsi",
             "/etc/subuid",
             "/var/lib/vz/snippets/hook",
+            "/etc/nvme/hostnqn",
         ];
         for path in paths {
             machine.put(path, "text");

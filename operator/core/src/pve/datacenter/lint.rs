@@ -12,8 +12,11 @@ use super::value::whole;
 use crate::conf::lint::{Code, Effect, Finding, Reader};
 
 /// The source of the described behaviour.
-const SOURCE: &str = "src/PVE/DataCenterConfig.pm of pve-cluster 9.1.6 and src/PVE/JSONSchema.pm \
+const SOURCE: &str = "src/PVE/DataCenterConfig.pm of pve-cluster 9.1.17 and src/PVE/JSONSchema.pm \
                       of pve-common 9.2.1";
+
+/// The version whose keys and values are known. A later one may have more.
+const KNOWN: &str = "pve-cluster 9.1.17";
 
 macro_rules! codes {
     ($($name:ident = $code:literal, $title:literal, $explanation:literal;)+) => {
@@ -29,7 +32,7 @@ codes! {
          must contain no white space and must be followed by a colon.";
     UNKNOWN_KEY = "datacenter-unknown-key", "a key is unknown to Proxmox VE",
         "Proxmox VE warns `parse error` whenever it reads the file, ignores the key, and drops \
-         the line with its next write. This check uses the keys of pve-cluster 9.1.6. A key from \
+         the line with its next write. This check uses the keys of pve-cluster 9.1.17. A key from \
          a later version is dropped by any node that runs an older one.";
     BAD_VALUE = "datacenter-bad-value", "a value is invalid",
         "Proxmox VE warns `parse error` whenever it reads the file, ignores the key, and drops \
@@ -59,9 +62,9 @@ codes! {
         "`insecure` sends guest memory unencrypted, including any passwords and keys in it. \
          Replicated data is also unencrypted if `replication` is `insecure` or inherits that \
          type. Use it only on a trusted network. Storage migration always uses SSH.";
-    NEXT_ID_ORDER = "datacenter-next-id-order", "the lower bound is above the upper bound",
+    NEXT_ID_ORDER = "datacenter-next-id-order", "the lower bound is not below the upper bound",
         "Proxmox VE reads `next-id` without comparing its bounds (by default 100 and 1000000), \
-         but refuses to write the file (`boundary rule broken`). No datacenter option can be \
+         but refuses to write the file. No datacenter option can be \
          changed until the line is corrected.";
 }
 
@@ -93,7 +96,7 @@ fn dropped(entry: &Entry<'_>) -> Option<Finding> {
     let value = text(entry.value);
     let Some(kind) = schema::kind(&key) else {
         let message =
-            format!("Proxmox VE does not know `{key}` and drops this line with its next write");
+            format!("{KNOWN} does not know `{key}` and drops this line with its next write");
         return Some(finding(&UNKNOWN_KEY, Effect::Misreads, entry.line, message));
     };
     if key == "description" {
@@ -101,7 +104,7 @@ fn dropped(entry: &Entry<'_>) -> Option<Finding> {
         return Some(finding(&DESCRIPTION_KEY, Effect::Misreads, entry.line, message.to_owned()));
     }
     let wrong = kind.check(&value).err()?;
-    let message = format!("Proxmox VE ignores `{key}` and drops it with its next write: {wrong}");
+    let message = format!("{KNOWN} ignores `{key}` and drops it with its next write: {wrong}");
     Some(finding(&BAD_VALUE, Effect::Misreads, entry.line, message))
 }
 
@@ -194,10 +197,10 @@ fn next_id(entry: &Entry<'_>) -> Option<Finding> {
     let lower = bound("lower", 100)?;
     let upper = bound("upper", 1_000_000)?;
     let message = format!(
-        "the lower bound {lower} is above the upper bound {upper}, so Proxmox VE cannot write \
-         this file"
+        "the lower bound {lower} is not below the upper bound {upper}, so Proxmox VE cannot \
+         write this file"
     );
-    (lower > upper).then(|| finding(&NEXT_ID_ORDER, Effect::Breaks, entry.line, message))
+    (lower >= upper).then(|| finding(&NEXT_ID_ORDER, Effect::Breaks, entry.line, message))
 }
 
 fn text(bytes: &[u8]) -> String {

@@ -16,6 +16,7 @@ pub mod edit;
 mod lines;
 mod lint;
 mod migration;
+mod next_id;
 mod schema;
 mod value;
 
@@ -27,4 +28,5 @@ pub use edit::EditError;
 pub use lines::{DatacenterView, DatacenterWrite, Lines, TransferWish, WriteError};
 pub use lint::{codes, lint};
 pub use migration::{Traffic, Transfer, TransferType};
+pub use next_id::NextId;
 pub use value::ValueError;

@@ -1,4 +1,4 @@
-//! The keys of datacenter.cfg in pve-cluster 9.1.6, and their valid values (pve.md 6.2).
+//! The keys of datacenter.cfg in pve-cluster 9.1.17, and their valid values (pve.md 6.2).
 
 use super::value::{Format, Kind, Part};
 
@@ -14,7 +14,12 @@ pub(super) static TRANSFER: Format = Format {
 /// `next-id`. Proxmox VE's schema declares limits under names that its validator ignores.
 pub(super) static NEXT_ID: Format = Format {
     default_key: None,
-    keys: &[optional("lower", Kind::Whole(None)), optional("upper", Kind::Whole(None))],
+    keys: &[
+        optional("lower", Kind::Whole(None)),
+        optional("upper", Kind::Whole(None)),
+        optional("unique", Kind::Boolean),
+        optional("enforce", Kind::Boolean),
+    ],
 };
 
 static HA: Format = Format {
@@ -80,10 +85,10 @@ pub(super) fn kind(key: &str) -> Option<Kind> {
         "keyboard" => Kind::Word(KEYBOARDS),
         "max_workers" => Kind::Whole(Some(1)),
         "http_proxy" => Kind::HttpUrl,
-        "consent-text" | "description" | "email_from" | "language" | "location" | "mac_prefix"
-        | "notify" | "registered-tags" | "tag-style" | "u2f" | "user-tag-access" | "webauthn" => {
-            Kind::Any
-        }
+        "consent-text" => Kind::Base64,
+        "description" | "email_from" | "language" | "location" | "mac_prefix" | "notify"
+        | "registered-tags" | "tag-style" | "token-policy" | "u2f" | "user-tag-access"
+        | "webauthn" => Kind::Any,
         _ => return None,
     })
 }

@@ -69,6 +69,8 @@ pub(super) enum Kind {
     Number(f64, f64),
     /// Any string that starts with `http://`.
     HttpUrl,
+    /// The characters of base64, of any length.
+    Base64,
     /// A network in CIDR notation. Host bits may be set.
     Network,
     /// A property string.
@@ -115,6 +117,11 @@ impl Kind {
             }
             Self::Number(least, most) => number(value).is_some_and(|n| n >= least && n <= most),
             Self::HttpUrl => value.starts_with("http://"),
+            Self::Base64 => {
+                let digits = value.trim_end_matches('=');
+                value.len() - digits.len() <= 2
+                    && digits.bytes().all(|it| it.is_ascii_alphanumeric() || b"+/".contains(&it))
+            }
             Self::Network => network(value).is_some(),
             Self::Parts(format) => format.read(value).is_ok(),
         }
@@ -130,6 +137,7 @@ impl Kind {
             Self::Number(least, f64::INFINITY) => format!("a number of at least {least}"),
             Self::Number(least, most) => format!("a number from {least} to {most}"),
             Self::HttpUrl => "a URL that begins with http://".to_owned(),
+            Self::Base64 => "encoded in base64".to_owned(),
             Self::Network => "a network such as 10.1.2.0/24, with a prefix length of 8 to 32, or \
                               8 to 128 for IPv6"
                 .to_owned(),

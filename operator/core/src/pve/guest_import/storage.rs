@@ -29,8 +29,16 @@ const POLICY_KEYS: [&str; 10] = [
     "sparse",
 ];
 
-/// The content types that a guest's configuration can refer to.
-const GUEST_CONTENT: [&str; 4] = ["images", "iso", "rootdir", "snippets"];
+/// The content types that a guest's configuration can refer to, each with the volume types that it
+/// stands for. Proxmox VE 9.3 also accepts those as content types.
+const GUEST_CONTENT: [(&str, &[&str]); 4] = [
+    ("images", &["vm-state", "vm-vol"]),
+    ("iso", &["iso"]),
+    ("rootdir", &["ct-vol"]),
+    ("snippets", &["snippets"]),
+];
+/// The content types that no guest refers to. A guest may refer to an unknown one.
+const OTHER_CONTENT: [&str; 5] = ["", "backup", "import", "none", "vztmpl"];
 
 /// Where a storage keeps its data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,14 +98,41 @@ fn storage(section: &Section<'_>, node: &str) -> Storage {
         (false, false) => StorageScope::Local,
     };
     let content = section.value("content").unwrap_or_default().split(',').map(str::trim);
+    let content = content.filter(|kind| !OTHER_CONTENT.contains(kind));
     let is_everywhere = section.name == LOCAL && !section.flag("disable");
     Storage {
         name: section.name.to_owned(),
         scope,
         digest: digest(section),
-        content: content.filter(|kind| GUEST_CONTENT.contains(kind)).map(str::to_owned).collect(),
+        // These are the limits of a host's status.
+        content: content.take(16).map(|kind| kind.chars().take(32).collect()).collect(),
         is_used: is_everywhere || section.is_of(node),
     }
+}
+
+/// The volume types that a content type allows.
+pub(crate) fn volume_types(content: &str) -> Vec<&str> {
+    let known = GUEST_CONTENT.iter().find(|(generic, _)| *generic == content);
+    known.map_or_else(|| vec![content], |(_, types)| types.to_vec())
+}
+
+/// Whether it is known which keys of a guest refer to a volume type.
+pub(crate) fn is_known_type(volume_type: &str) -> bool {
+    GUEST_CONTENT.iter().any(|(_, types)| types.contains(&volume_type))
+}
+
+/// The content types that `theirs` needs to allow as much as `own`. If it has no part of a generic type,
+/// that type is named, because every version of Proxmox VE accepts it.
+fn lacking_content(own: &BTreeSet<String>, theirs: &BTreeSet<String>) -> Vec<String> {
+    let allowed: BTreeSet<&str> = theirs.iter().flat_map(|it| volume_types(it)).collect();
+    let mut lacking = BTreeSet::new();
+    for needed in own.iter().flat_map(|it| volume_types(it)).filter(|it| !allowed.contains(it)) {
+        let generic = GUEST_CONTENT.iter().find(|(_, types)| {
+            types.contains(&needed) && !types.iter().any(|it| allowed.contains(it))
+        });
+        lacking.insert(generic.map_or(needed, |(name, _)| name).to_owned());
+    }
+    lacking.into_iter().collect()
 }
 
 /// The order of the keys does not count.
@@ -148,7 +183,7 @@ pub fn conflicts(own: &[Storage], cluster: &[Storage]) -> Vec<StorageConflict> {
         (StorageScope::Local, None) => None,
         (_, Some(other)) if other.digest != digest => Some(StorageConflict::Differs(name)),
         (_, Some(other)) => {
-            let lacking: Vec<_> = content.difference(&other.content).cloned().collect();
+            let lacking = lacking_content(&content, &other.content);
             (!lacking.is_empty()).then_some(StorageConflict::LacksContent(name, lacking))
         }
     };
@@ -243,5 +278,13 @@ mod tests {
         assert_eq!(refusal(ceph, ceph), "storage vms is in the host's own Ceph");
         let external = format!("{ceph}\tmonhost 10.0.0.8\n");
         assert_eq!(merge(&external, &external, "n3").as_ref(), Ok(&external));
+    }
+
+    #[test]
+    fn an_unknown_key_is_imported_and_has_to_be_the_same_in_the_cluster() {
+        let own = format!("{DEFAULTS}\nzfspool: tank\n\tpool tank\n\tfuture  a b\n");
+        assert_eq!(merge(DEFAULTS, &own, "n3"), Ok(format!("{own}\tnodes n3\n")));
+        let differs = "storage tank is defined differently in the cluster";
+        assert_eq!(refusal(&own.replace("a b", "c"), &own), differs);
     }
 }

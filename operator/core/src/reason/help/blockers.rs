@@ -343,8 +343,8 @@ pages! { Blocker:
     StillReferenced {
         means: "Something in the cluster still refers to a member that is to leave: guests on it, \
             replication jobs, rules or groups of high availability, `nodes` of storages, backup \
-            jobs, SDN zones, exit nodes, controllers and fabrics, or resource mappings. Or Ceph \
-            has a daemon on it.",
+            jobs, SDN zones, exit nodes, controllers and fabrics, resource mappings, or LUNs \
+            in multipath.cfg. Or Ceph has a daemon on it.",
         prevents: "The guests on that member could no longer be started, backed up or migrated, \
             not even by the machine itself, and their IDs would stay in use. A replication job to \
             a removed node can neither run nor be deleted. Ceph would lose a monitor, or the \

@@ -123,14 +123,14 @@ pages! { Cause, Released:
             names a command, run it instead."
     }
     EncryptionRequired {
-        means: "A host's corosync is built to require encryption, as 3.2 is by default. The spec \
+        means: "A host's corosync is built to require encryption, unlike Proxmox's package. The spec \
             or corosync.conf has none.",
         prevents: "That corosync would not start, or could not communicate with the members that \
             do not encrypt.",
         act: "Set cipher AES256 and hash SHA256 in `spec.totem.crypto`."
     }
     TransportNotBuiltIn {
-        means: "A host's corosync is built without udp and udpu, as 3.2 is by default. The spec or \
+        means: "A host's corosync is built without udp and udpu, unlike Proxmox's package. The spec or \
             corosync.conf uses one of them.",
         prevents: "corosync would not start on that host.",
         act: "Set `spec.totem.transport: Knet`, with cipher AES256 and hash SHA256 in \

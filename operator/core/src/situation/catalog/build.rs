@@ -8,7 +8,8 @@ use super::guest::GuestReferences;
 use super::losses::{ALL_FILES, OTHER_SECTION_FILES, describe_files, unimported};
 use super::model::{Catalog, Files, Settings, entry_name, files_in, split_name, text};
 use super::other_files::other_files;
-use super::{stale, storage, volumes};
+use super::{free_ids, stale, storage, volumes};
+use crate::pve::history::paths::USED_GUEST_IDS;
 use crate::pve::outside_copy::restore::{COPY_RECORD, signed_key_name};
 
 /// The files in a node's directory that come along with its guests.
@@ -35,7 +36,7 @@ pub fn is_parsed(path: &str, is_own: impl Fn(u32) -> bool) -> bool {
     let (directory, name) = path.rsplit_once('/').unwrap_or(("", path));
     let shared = ["datacenter.cfg", "jobs.cfg", "storage.cfg", "user.cfg", "vzdump.cron"];
     shared.contains(&path)
-        || [CLUSTER_FIREWALL, CPU_MODELS, SDN].contains(&path)
+        || [CLUSTER_FIREWALL, CPU_MODELS, SDN, USED_GUEST_IDS].contains(&path)
         || OTHER_SECTION_FILES.iter().any(|(file, _)| *file == path)
         || ["mapping", "sdn/firewall"].contains(&directory)
         || directory == "firewall" && guest_id(name, ".fw").is_some_and(&is_own)
@@ -71,6 +72,7 @@ impl Catalog {
         definitions::define_cpu_models(&mut catalog, files);
         definitions::define_mappings(&mut catalog, files);
         definitions::define_vnets(&mut catalog, files);
+        free_ids::define(&mut catalog, files);
         stale::define_pruning_jobs(&mut catalog, files);
         stale::find(&mut catalog, files, |id| owners.contains_key(&id));
         catalog.add_files(files, node);
@@ -121,7 +123,7 @@ impl Catalog {
 
     fn add_uses(&mut self, files: &Files, node: &str, cluster: &Firewall) {
         let mut guests = BTreeMap::new();
-        for (kind, disk_content) in [("qemu-server", "images"), ("lxc", "rootdir")] {
+        for (kind, disk_content) in [("qemu-server", "vm-vol"), ("lxc", "ct-vol")] {
             for (name, config) in files_in(files, &format!("nodes/{node}/{kind}")) {
                 let Some(id) = guest_id(name, ".conf") else { continue };
                 guests.insert(id, GuestReferences::of(config, disk_content));

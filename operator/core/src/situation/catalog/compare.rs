@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::firewall::ENABLE;
+use super::firewall::{ENABLE, UNKNOWN_OPTIONS};
 use super::model::{Catalog, Settings, differing_keys, entry_name, is_available, split_name};
 use super::storage::{KEEP_ALL, RETENTION};
 use crate::pve::guest_import::listed;
@@ -47,6 +47,7 @@ pub fn conflicts(
 ) -> Vec<Conflict> {
     let sides = Sides { own, cluster, node };
     let mut found: Vec<_> = sides.firewall_switch().into_iter().collect();
+    found.extend(sides.unknown_firewall_options());
     let uses = own.uses.iter().filter(|(name, _)| *name != ENABLE);
     found.extend(uses.filter_map(|(name, users)| sides.reference(name, users)));
     if !guests.is_empty() {
@@ -99,6 +100,14 @@ impl Sides<'_> {
             (true, true) | (false, false) => return None,
         };
         Some(Conflict::named(ENABLE, &problem, remedy))
+    }
+
+    fn unknown_firewall_options(&self) -> Option<Conflict> {
+        let [own, theirs] = [self.own, self.cluster].map(|it| it.definitions.get(UNKNOWN_OPTIONS));
+        (self.own.uses.contains_key(ENABLE) && own != theirs).then(|| {
+            let problem = "differ in the cluster, and their effect is not known";
+            Conflict::named(UNKNOWN_OPTIONS, problem, "give both cluster.fw the same `[OPTIONS]`")
+        })
     }
 
     fn reference(&self, name: &str, users: &BTreeSet<u32>) -> Option<Conflict> {

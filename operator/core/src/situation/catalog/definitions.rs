@@ -17,17 +17,30 @@ pub(super) const SDN: &str = "sdn/.running-config";
 
 /// The keys of an SDN network and of its zone that decide where a guest's packets go.
 const VNET_KEYS: [&str; 3] = ["isolate-ports", "tag", "vlanaware"];
-const ZONE_KEYS: [&str; 9] = [
+const ZONE_KEYS: [&str; 11] = [
     "bridge",
     "controller",
+    "dedicated-vrf",
     "dhcp",
     "mtu",
+    "route",
     "tag",
     "type",
     "vlan-protocol",
     "vrf-vxlan",
     "vxlan-port",
 ];
+
+/// The other known keys of SDN, which the two sides may set differently.
+const OTHER_VNET_KEYS: &str = "alias digest type zone";
+const OTHER_ZONE_KEYS: &str = "advertise-subnets bridge-disable-mac-learning ct-zone digest \
+    disable-arp-nd-suppression dns dnszone dp-id exitnodes exitnodes-local-routing exitnodes-primary \
+    fabric ipam mac nodes peers reversedns rt-import secondary-controllers";
+const SUBNET_KEYS: [&str; 2] = ["gateway", "snat"];
+const OTHER_SUBNET_KEYS: &str =
+    "cidr dhcp-dns-server dhcp-range digest dnszoneprefix id mask network type vnet zone";
+
+const MAPPING_KEYS: [&str; 4] = ["description", "live-migration-capable", "map", "mdev"];
 
 pub(super) fn define_cpu_models(catalog: &mut Catalog, files: &Files) {
     for model in sections(text(files, CPU_MODELS)) {
@@ -50,6 +63,8 @@ pub(super) fn define_mappings(catalog: &mut Catalog, files: &Files) {
             settings.extend(mapping.flag("mdev").then(|| setting("mdev", "1")));
             let maps = mapping.properties().filter(|(key, ..)| *key == "map");
             settings.extend(devices(maps.map(|(_, map, _)| map)));
+            let unknown = mapping.properties().filter(|(key, ..)| !MAPPING_KEYS.contains(key));
+            settings.extend(unknown.map(|(key, value, _)| setting(key, &digest(value))));
             catalog.define(&format!("{kind}-mapping"), mapping.name, settings);
         }
     }
@@ -78,6 +93,8 @@ pub(super) fn define_vnets(catalog: &mut Catalog, files: &Files) {
         settings.extend(VNET_KEYS.iter().filter_map(|key| scalar(key, &vnet[key])));
         settings
             .extend(ZONE_KEYS.iter().filter_map(|key| scalar(&format!("zone-{key}"), &zone[key])));
+        settings.extend(unknown_keys(vnet, "", &VNET_KEYS, OTHER_VNET_KEYS));
+        settings.extend(unknown_keys(zone, "zone-", &ZONE_KEYS, OTHER_ZONE_KEYS));
         let subnets = all("subnets").filter(|(_, subnet)| subnet["vnet"] == **name);
         let subnets: BTreeSet<_> =
             subnets.map(|(id, subnet)| describe_subnet(id, subnet)).collect();
@@ -99,7 +116,21 @@ pub(super) fn vnet_firewall(files: &Files, vnet: &str) -> Firewall {
 /// A subnet's ID is the name of its zone, then its network.
 fn describe_subnet(id: &str, subnet: &Value) -> String {
     let network = id.split_once('-').map_or(id, |(_, network)| network);
-    format!("{network} {:?}", ["gateway", "snat"].map(|key| scalar(key, &subnet[key])))
+    let known = format!("{network} {:?}", SUBNET_KEYS.map(|key| scalar(key, &subnet[key])));
+    let unknown = unknown_keys(subnet, "", &SUBNET_KEYS, OTHER_SUBNET_KEYS);
+    if unknown.is_empty() { known } else { format!("{known} {unknown:?}") }
+}
+
+/// An unknown key may decide where packets go, and its value may be a secret.
+fn unknown_keys(entry: &Value, prefix: &str, compared: &[&str], others: &str) -> Settings {
+    let mut unknown = Settings::new();
+    for (key, value) in entry.as_object().into_iter().flatten() {
+        let is_known = compared.contains(&key.as_str()) || others.split(' ').any(|it| it == key);
+        if !is_known && let Some((_, value)) = scalar(key, value) {
+            unknown.extend([setting(&format!("{prefix}{key}"), &digest(&value))]);
+        }
+    }
+    unknown
 }
 
 /// Perl writes a number with or without quotes. Zero is the default of every flag.

@@ -10,6 +10,10 @@ use super::model::{Catalog, Settings, digest, entry_name, setting};
 pub(super) const ENABLE: &str = "firewall/enable";
 /// Defined while the filters for MAC addresses and ARP are off.
 pub(super) const NO_EBTABLES: &str = "firewall/ebtables";
+/// The options of cluster.fw that this version does not know.
+pub(super) const UNKNOWN_OPTIONS: &str = "firewall/unknown-options";
+const KNOWN_OPTIONS: [&str; 6] =
+    ["ebtables", "enable", "log_ratelimit", "policy_forward", "policy_in", "policy_out"];
 /// Applies to every filtered guest, although no rule names it.
 pub(super) const BLACKLIST: &str = "ipset/blacklist";
 /// The rules and policies of cluster.fw, which protect the hosts.
@@ -137,6 +141,11 @@ impl Firewall {
         }
         if self.options.get("ebtables").is_some_and(|value| value == "0") {
             define(NO_EBTABLES, "ebtables", "0");
+        }
+        let unknown = self.options.iter().filter(|(key, _)| !KNOWN_OPTIONS.contains(&key.as_str()));
+        let unknown: Vec<_> = unknown.collect();
+        if !unknown.is_empty() {
+            define(UNKNOWN_OPTIONS, "options", &digest(&format!("{unknown:?}")));
         }
         let policies = self.options.iter().filter(|(key, _)| key.starts_with("policy_"));
         let policies: Vec<_> = policies.collect();

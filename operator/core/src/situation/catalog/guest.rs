@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use super::model::entry_name;
-use crate::pve::guest_config::{VOLUME_KEYS, is_name_character, options, without_number};
+use crate::pve::guest_config::{
+    VOLUME_KEYS, is_guest_volume, is_name_character, options, without_number,
+};
 
 /// What one guest needs from outside its own files.
 #[derive(Debug, Default)]
@@ -41,11 +43,14 @@ impl GuestReferences {
 
     fn add_option(&mut self, key: &str, option: &str, value: &str) {
         match (key, option) {
-            ("cicustom", _) => self.add_volume(value),
-            (_, "" | "file" | "volume") if VOLUME_KEYS.contains(&key) => self.add_volume(value),
+            ("cicustom", _) => self.add_volume(value, self.disk_content),
+            ("vmstate", "") => self.add_volume(value, "vm-state"),
+            (_, "" | "file" | "volume") if VOLUME_KEYS.contains(&key) => {
+                self.add_volume(value, self.disk_content);
+            }
             ("vmstatestorage", "") => {
                 self.add("storage", value);
-                self.content.insert((value.to_owned(), self.disk_content));
+                self.content.insert((value.to_owned(), "vm-state"));
             }
             ("cpu" | "runningcpu", "" | "cputype") => {
                 if let Some(model) = value.strip_prefix("custom-") {
@@ -60,6 +65,11 @@ impl GuestReferences {
                 let is_on = ["1", "on", "yes", "true"].contains(&value.to_lowercase().as_str());
                 self.has_firewall_bridge |= is_on;
             }
+            // An unknown key may hold any type of volume.
+            _ if is_guest_volume(value) => {
+                self.add_volume(value, self.disk_content);
+                self.add_volume(value, "images");
+            }
             _ => {}
         }
     }
@@ -68,7 +78,7 @@ impl GuestReferences {
         self.names.insert(entry_name(kind, name));
     }
 
-    fn add_volume(&mut self, volume: &str) {
+    fn add_volume(&mut self, volume: &str, default_content: &'static str) {
         let Some((storage, name)) = volume.split_once(':') else { return };
         if storage.is_empty() || !storage.chars().all(is_name_character) {
             return;
@@ -77,7 +87,7 @@ impl GuestReferences {
         let content = match name.split_once('/') {
             Some(("iso", _)) => "iso",
             Some(("snippets", _)) => "snippets",
-            _ => self.disk_content,
+            _ => default_content,
         };
         self.content.insert((storage.to_owned(), content));
         self.volumes.insert((storage.to_owned(), name.to_owned()));

@@ -1,8 +1,8 @@
 //! All conflicts between a host that joins with its guests and the members of a cluster.
 
 use super::compare::{Conflict, conflicts, difference};
-use super::model::{Catalog, differing_keys, entry_name};
-use super::storage::PLACE_KEYS;
+use super::model::{Catalog, entry_name};
+use super::storage::is_same_place;
 use super::volumes::{foreign_owners, is_linked_clone};
 use crate::pve::guest_import::listed;
 use crate::pve::guest_import::storage::{self, Storage, StorageConflict};
@@ -129,10 +129,16 @@ fn differing_storage<'a>(
         let remedy = format!("run `pvesm set {id} --disable 0` on a member");
         return Conflict::firm(format!("storage {id} is disabled in the cluster"), remedy);
     };
-    let is_elsewhere = differing_keys(own, theirs, node).iter().any(|key| PLACE_KEYS.contains(key));
-    let align =
-        format!("{id} is the same place on both sides, so keep its ID and align these keys");
-    Conflict::firm(format!("{conflict} ({keys})"), if is_elsewhere { rename } else { align })
+    let align = "keep its ID and align these keys";
+    let remedy = match is_same_place(own, theirs, node) {
+        Some(true) => format!("{id} is the same place on both sides, so {align}"),
+        Some(false) => rename,
+        None => format!(
+            "it is not known whether {id} is the same place on both sides; if it is, {align}, and \
+             otherwise {rename}"
+        ),
+    };
+    Conflict::firm(format!("{conflict} ({keys})"), remedy)
 }
 
 /// Proxmox VE deletes the volumes that carry a guest's ID along with that guest.

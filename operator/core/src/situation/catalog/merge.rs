@@ -3,16 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::compare::Conflict;
+use super::free_ids::free_ids;
 use super::join::{Node, hidden_content, other_conflicts};
 use super::losses::{losses, notes};
 use super::model::{Catalog, Settings, differing_keys};
 use super::storage::PLACE_KEYS;
-use super::volumes::foreign_owners;
 use crate::pve::guest_import::listed;
-
-/// The range of Proxmox VE's guest IDs.
-const FIRST_ID: u32 = 100;
-const LAST_ID: u32 = 999_999_999;
 
 /// What one host's move would run into.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,7 +28,7 @@ pub struct HostComparison {
 #[must_use]
 pub fn compare_clusters(old: &[Node<'_>], new: &[Node<'_>]) -> Vec<HostComparison> {
     let cluster = new.first().and_then(|member| member.catalog);
-    let mut free = free_ids(old.iter().chain(new));
+    let mut free = free_ids(old, new);
     let compare = |node: &Node<'_>| {
         let name = &node.view.hostname;
         let both = node.catalog.zip(cluster);
@@ -56,22 +52,8 @@ pub fn compare_clusters(old: &[Node<'_>], new: &[Node<'_>]) -> Vec<HostCompariso
     old.iter().map(compare).collect()
 }
 
-/// The IDs that nothing on either side names. Those above the highest come first, because a gap may
-/// be a deleted guest whose backups still exist.
-fn free_ids<'a>(nodes: impl Iterator<Item = &'a Node<'a>>) -> impl Iterator<Item = u32> {
-    let mut taken = BTreeSet::new();
-    for node in nodes {
-        taken.extend(&node.view.guests);
-        let Some(catalog) = node.catalog else { continue };
-        taken.extend(catalog.stale.values().flatten());
-        taken.extend(foreign_owners(catalog).map(|(id, _)| id));
-    }
-    let above = taken.last().map_or(FIRST_ID, |highest: &u32| highest.saturating_add(1));
-    let above = above.clamp(FIRST_ID, LAST_ID + 1);
-    (above..=LAST_ID).chain(FIRST_ID..above).filter(move |id| !taken.contains(id))
-}
-
-/// The host's shared storages that the cluster reaches too, under any ID.
+/// The host's shared storages that the cluster reaches too, under any ID. Two storages count as one
+/// unless a key that is known to locate them differs.
 fn common_storages(own: &Catalog, cluster: &Catalog) -> String {
     // The mount point follows from the ID.
     let is_same = |own: &Settings, theirs: &Settings| {
@@ -101,15 +83,19 @@ fn duplicate_ids(
         (first, "")
     };
     let owner = |id: &u32| Some((*id, members.iter().find(|it| it.view.guests.contains(id))?.host));
-    let conflict = |((id, member), free): ((u32, &str), u32)| {
+    let conflict = |(id, member): (u32, &str)| {
+        let target = match free.next() {
+            Some(free) => format!("as {free}, which is free on both sides"),
+            None => "under an ID that is free on both sides and that `next-id` allows".to_owned(),
+        };
         let remedy = format!(
-            "{first}back up guest {id} on {}, restore it there as {free}, which is free on both \
-             sides, check it, and remove the original; a restore drops snapshots{second}",
+            "{first}back up guest {id} on {}, restore it there {target}, check it, and remove the \
+             original; a restore drops snapshots{second}",
             node.host
         );
         Conflict::firm(format!("guest ID {id} is also in use on {member}"), remedy)
     };
-    node.view.guests.iter().filter_map(owner).zip(free).map(conflict).collect()
+    node.view.guests.iter().filter_map(owner).map(conflict).collect()
 }
 
 /// In a join, the first stage finds these files.

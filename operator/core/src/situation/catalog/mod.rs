@@ -9,6 +9,7 @@ mod build;
 mod compare;
 mod definitions;
 mod firewall;
+mod free_ids;
 mod guest;
 mod join;
 mod losses;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::model::{Catalog, Settings, list_items, restrict, setting};
+use super::model::{Catalog, Settings, differing_keys, list_items, restrict, setting};
 use crate::pve::guest_config::options;
 use crate::pve::guest_import::storage::{digest, locating_properties};
 use crate::pve::sections::{Section, sections};
@@ -12,7 +12,7 @@ pub(super) const KEEP_ALL: &str = "keep-all=1";
 pub(super) const RETENTION: &str = "prune-backups";
 
 /// The keys that say where the volumes are.
-pub(super) const PLACE_KEYS: [&str; 17] = [
+pub(super) const PLACE_KEYS: [&str; 18] = [
     "base",
     "data-pool",
     "datastore",
@@ -26,14 +26,16 @@ pub(super) const PLACE_KEYS: [&str; 17] = [
     "server",
     "share",
     "subdir",
+    "subsysnqn",
     "target",
     "thinpool",
     "type",
     "vgname",
 ];
 
-/// The other keys whose values are no secrets. A plugin may keep a password in a key of its own.
-const PUBLIC_KEYS: [&str; 21] = [
+/// The keys that neither say where the volumes are nor have a secret. A plugin may keep a password in a
+/// key of its own.
+const PUBLIC_KEYS: [&str; 23] = [
     "blocksize",
     "content-dirs",
     "create-base-path",
@@ -45,9 +47,11 @@ const PUBLIC_KEYS: [&str; 21] = [
     "is_mountpoint",
     "iscsiprovider",
     "krbd",
+    "managed-multipath",
     "mkdir",
     "mountpoint",
     "nocow",
+    "on-volume-remove",
     "port",
     "saferemove",
     "shared",
@@ -59,6 +63,20 @@ const PUBLIC_KEYS: [&str; 21] = [
 
 /// Proxmox VE's entry if storage.cfg has none.
 const DEFAULT_LOCAL: &str = "dir: local\n\tpath /var/lib/vz\n\tcontent backup\n";
+
+/// Whether two entries are the same place, judged by the keys in which they differ. `None` if that is
+/// not known.
+pub(super) fn is_same_place(own: &Settings, theirs: &Settings, node: &str) -> Option<bool> {
+    let is_hidden = |key: &str| {
+        [own, theirs].iter().any(|side| side.get(key).is_some_and(|it| it.starts_with("hidden:")))
+    };
+    let keys = differing_keys(own, theirs, node);
+    if keys.iter().any(|key| PLACE_KEYS.contains(key) && !is_hidden(key)) {
+        return Some(false);
+    }
+    let others = ["encryption-key", "master-pubkey", "options"];
+    keys.iter().all(|key| PUBLIC_KEYS.contains(key) || others.contains(key)).then_some(true)
+}
 
 /// Adds the entries of storage.cfg.
 pub(super) fn define(catalog: &mut Catalog, storage_cfg: &str) {

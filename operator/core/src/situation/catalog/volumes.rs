@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::guest::GuestReferences;
 use super::model::{Catalog, Settings, differing_keys, entry_name, setting};
-use crate::pve::guest_import::storage::{self, Storage};
+use crate::pve::guest_config::volume_owner;
+use crate::pve::guest_import::storage::{self, Storage, is_known_type, volume_types};
 
-/// `unused-content/STORAGE` has a key for each content type that no guest of the node uses.
+/// `unused-content/STORAGE` has a key for each content or volume type that no guest of the node uses.
 const UNUSED_CONTENT: &str = "unused-content";
 /// `volume-owner/ID` has the guests with a volume that is named after another node's guest.
 const OWNER: &str = "volume-owner";
@@ -26,11 +27,21 @@ pub(super) fn define_unused_content(
     node: &str,
     guests: &Guests,
 ) {
-    let used = guests.values().flat_map(|guest| &guest.content);
-    let used: BTreeSet<_> = used.map(|(storage, content)| (storage.as_str(), *content)).collect();
+    let mut used = BTreeSet::new();
+    for (storage, content) in guests.values().flat_map(|guest| &guest.content) {
+        used.extend(volume_types(content).into_iter().map(|it| (storage.as_str(), it)));
+    }
     for Storage { name, content, .. } in storage::used(&storage::storages(storage_cfg, node)) {
-        let unused = content.iter().filter(|it| !used.contains(&(name.as_str(), it.as_str())));
-        let unused: Settings = unused.map(|content| setting(content, "")).collect();
+        let is_unused = |it: &&str| is_known_type(it) && !used.contains(&(name.as_str(), *it));
+        let mut unused = Settings::new();
+        for kind in &content {
+            let types = volume_types(kind);
+            if types.iter().all(is_unused) {
+                unused.extend([setting(kind, "")]);
+            } else {
+                unused.extend(types.into_iter().filter(is_unused).map(|it| setting(it, "")));
+            }
+        }
         if !unused.is_empty() {
             catalog.define(UNUSED_CONTENT, &name, unused);
         }
@@ -45,7 +56,10 @@ impl Catalog {
         let mut needed = storage::with_local(own).collect::<Vec<_>>();
         for Storage { name, content, .. } in &mut needed {
             if let Some(unused) = self.definitions.get(&entry_name(UNUSED_CONTENT, name)) {
-                content.retain(|it| !unused.contains_key(it));
+                let is_used = |it: &&str| !unused.contains_key(*it);
+                let kinds = content.iter().map(String::as_str).filter(is_used);
+                *content =
+                    kinds.flat_map(volume_types).filter(is_used).map(str::to_owned).collect();
             }
         }
         needed
@@ -66,7 +80,7 @@ fn owned_parts(storage: &str, name: &str) -> Vec<Owned> {
     let parts: Vec<_> = name.split('/').collect();
     let mut found = Vec::new();
     for (at, part) in parts.iter().enumerate() {
-        let Some(owner) = owner_of(part) else { continue };
+        let Some(owner) = volume_owner(part) else { continue };
         let volume = format!("{storage}:{}", parts[..=at].join("/"));
         found.push(Owned {
             owner,
@@ -75,12 +89,6 @@ fn owned_parts(storage: &str, name: &str) -> Vec<Owned> {
         });
     }
     found
-}
-
-fn owner_of(part: &str) -> Option<u32> {
-    let prefixes = ["vm-", "base-", "subvol-", "basevol-"];
-    let rest = prefixes.into_iter().find_map(|prefix| part.strip_prefix(prefix))?;
-    rest.split_once('-')?.0.parse().ok()
 }
 
 /// Adds the volumes that are named after guests of other nodes, and those of this node's templates.

@@ -41,7 +41,7 @@ fn reports_dropped_keys_and_lines() {
     assert_findings(
         "futurekey: 1\nmigration = secure\ndescription: hello\n",
         &[
-            "1 misreads datacenter-unknown-key: Proxmox VE does not know `futurekey` and drops \
+            "1 misreads datacenter-unknown-key: pve-cluster 9.1.17 does not know `futurekey` and drops \
              this line with its next write",
             "2 misreads datacenter-ignored-line: Proxmox VE ignores this line, which is not `key: \
              value`, and drops it with its next write",
@@ -55,7 +55,7 @@ fn reports_dropped_keys_and_lines() {
 fn reports_invalid_values_with_the_reason() {
     let dropped = |key: &str, why: &str| {
         format!(
-            "1 misreads datacenter-bad-value: Proxmox VE ignores `{key}` and drops it with its \
+            "1 misreads datacenter-bad-value: pve-cluster 9.1.17 ignores `{key}` and drops it with its \
              next write: {why}"
         )
     };
@@ -134,11 +134,12 @@ fn reports_deprecated_migration_unsecure() {
 
 #[test]
 fn reports_reversed_next_id_bounds() {
-    // lower (L) <= upper (U) boundary rule broken
     assert_findings(
         "next-id: lower=2000000\n",
-        &["1 breaks datacenter-next-id-order: the lower bound 2000000 is above the upper bound \
-           1000000, so Proxmox VE cannot write this file"],
+        &[
+            "1 breaks datacenter-next-id-order: the lower bound 2000000 is not below the upper bound \
+           1000000, so Proxmox VE cannot write this file",
+        ],
     );
 }
 
@@ -156,5 +157,20 @@ proptest! {
     fn findings_refer_to_existing_lines(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
         let lines = bytes.split(|byte| *byte == b'\n').count();
         prop_assert!(lint(&Document::parse(&bytes)).iter().all(|found| found.line <= Some(lines)));
+    }
+}
+
+#[test]
+fn the_options_of_proxmox_ve_9_3_are_checked() {
+    let valid = "consent-text: SGk=\nnext-id: enforce=1,unique=1\ntoken-policy: require-expiry=1\n";
+    assert_findings(valid, &[]);
+    assert!(findings("next-id: lower=200,upper=200\n")[0].contains("datacenter-next-id-order"));
+    assert!(findings("consent-text: Hi there\n")[0].contains("datacenter-bad-value"));
+}
+
+#[test]
+fn an_unknown_key_or_value_is_judged_only_for_the_known_version() {
+    for line in ["future: 1\n", "console: future\n", "next-id: future=1\n"] {
+        assert!(findings(line)[0].contains(": pve-cluster 9.1.17 "), "{line}");
     }
 }

@@ -62,3 +62,24 @@ fn the_other_conflicts_follow_the_duplicates() {
         ]
     );
 }
+
+#[test]
+fn two_nvme_subsystems_are_two_storages_and_two_of_an_unknown_type_may_be_one() {
+    let is_common = |own: &str| {
+        let found = compare(&[(STORAGES, own)], &[(STORAGES, &own.replace("one", "two"))]);
+        found[0].conflicts[0].remedy.contains("both sides reach")
+    };
+    assert!(!is_common("nvmeof: san\n\tsubsysnqn nqn.one\n"));
+    assert!(is_common("future: san\n\tarray one\n"));
+}
+
+#[test]
+fn a_free_id_is_one_that_proxmox_accepts_and_has_not_used() {
+    let remedy = |old: Database<'_>| compare(old, &[])[0].conflicts[0].remedy.clone();
+    let next_id = |value: &str| remedy(&[("datacenter.cfg", &format!("next-id: {value}\n"))]);
+    assert_has(&next_id("lower=500,enforce=1"), "as 500,");
+    assert_has(&remedy(&[("virtual-guest/used-guest-ids", "100-140\n120\n")]), "as 141,");
+    for value in ["upper=103,enforce=1", "future=1", "enforce=future"] {
+        assert_has(&next_id(value), "under an ID that is free on both sides");
+    }
+}

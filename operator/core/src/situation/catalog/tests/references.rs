@@ -148,3 +148,54 @@ fn a_storage_conflict_names_the_key_and_advises_a_new_id_only_for_another_place(
     let message = refusal("pool rpool");
     assert_has(&message, "(pool rpool against tank); next step: give tank another ID on n3");
 }
+
+#[test]
+fn only_keys_that_are_known_not_to_locate_a_storage_leave_it_the_same_place() {
+    let advice = |own: &str, old, new| {
+        Join::of(&[(STORAGES, own)], &[(STORAGES, &own.replace(old, new))]).refusal()
+    };
+    let nvme = "nvmeof: san\n\tsubsysnqn nqn.one\n\tportals 10.0.0.9\n";
+    assert_has(&advice(nvme, "one", "two"), "give san another ID");
+    assert_has(&advice(nvme, "0.9", "0.8"), "it is not known whether");
+    assert_has(&advice("future: san\n\tarray one\n", "one", "two"), "it is not known whether");
+    let nas = "nfs: nas\n\tserver s\n\toptions vers=3\n";
+    assert_has(&advice(nas, "=3", "=4"), "is the same place");
+}
+
+#[test]
+fn a_dedicated_vrf_and_unknown_keys_of_sdn_count() {
+    let sdn = r#"{"vnets":{"ids":{"dmz":{"zone":"z"}}}, "zones":{"ids":{"z":{"type":"simple"}}},
+        "subnets":{"ids":{"z-10.0.0.0-24":{"vnet":"dmz"}}}}"#;
+    let file = "sdn/.running-config";
+    let own = [(CONTAINER, "net0: name=eth0,bridge=dmz"), (file, sdn)];
+    let with =
+        |before: &str, key| sdn.replace(&format!("\"{before}\""), &format!("{key},\"{before}\""));
+    let future = r#""future":"x""#;
+    for (before, key) in
+        [("type", r#""dedicated-vrf":1"#), ("type", future), ("zone", future), ("vnet", future)]
+    {
+        let problem = "vnet/dmz of guest 101 is defined differently";
+        assert_refused(&own, &[(file, &with(before, key))], problem);
+    }
+    Join::of(&own, &[(file, &with("type", r#""ct-zone":7,"ipam":"pve""#))]).plan();
+}
+
+#[test]
+fn an_unknown_key_of_a_mapping_counts() {
+    let file = "mapping/pci.cfg";
+    let gpu = "gpu\n\tmap node=n3,path=0000:01:00.0\n";
+    let own = [(VM, "hostpci0: mapping=gpu"), (file, gpu)];
+    let problem = "pci-mapping/gpu of guest 100 is defined differently";
+    assert_refused(&own, &[(file, &format!("{gpu}\tfuture 1\n"))], problem);
+    Join::of(&own, &[(file, &format!("{gpu}\tdescription ours\n"))]).plan();
+}
+
+#[test]
+fn an_unknown_option_of_the_firewall_has_to_be_the_same() {
+    let on = "[OPTIONS]\nenable: 1\n";
+    let future = format!("{on}future: 1\n");
+    let problem = "firewall/unknown-options differ";
+    assert_refused(&[(CLUSTER_FW, on)], &[(CLUSTER_FW, &future)], problem);
+    assert_refused(&[(CLUSTER_FW, &future)], &[(CLUSTER_FW, on)], problem);
+    Join::of(&[(CLUSTER_FW, &future)], &[(CLUSTER_FW, &future)]).plan();
+}

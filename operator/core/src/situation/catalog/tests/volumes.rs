@@ -69,3 +69,30 @@ fn a_linked_clone_is_refused_unless_its_base_is_known_to_be_that_of_the_template
         assert_has(&Join::of(&own, &cluster).refusal(), NAMED_AFTER_200);
     }
 }
+
+/// A join in which `local` has these content types on n3 and in the cluster.
+fn with_types(config: &str, own: &str, cluster: &str) -> Join {
+    let [own, cluster] =
+        [own, cluster].map(|types| format!("dir: local\n\tpath /var/lib/vz\n\tcontent {types}\n"));
+    Join::of(&[(VM, config), (STORAGES, &own)], &[(STORAGES, &cluster)])
+}
+
+#[test]
+fn a_generic_content_type_stands_for_its_volume_types() {
+    let disk = "scsi0: local:100/vm-100-disk-0.raw";
+    let memory = "[before]\nvmstate: local:100/vm-100-state-before.raw";
+    assert_has(&with_types(disk, "vm-vol", "rootdir").refusal(), "types images in");
+    assert_has(&with_types(disk, "images", "vm-state").refusal(), "types vm-vol in");
+    assert_has(&with_types(memory, "images", "vm-vol").refusal(), "types vm-state in");
+    with_types(disk, "images", "vm-vol").plan();
+    with_types(disk, "vm-vol", "images").plan();
+    with_types(memory, "images", "vm-vol,vm-state").plan();
+}
+
+#[test]
+fn an_unknown_content_type_or_key_of_a_guest_may_be_in_use() {
+    assert_has(&with_types("", "iso,future", "iso").refusal(), "types future in");
+    with_types("", "iso,future", "future").plan();
+    let future = "nvme0: local:100/vm-100-disk-0.raw,size=8G";
+    assert_has(&with_types(future, "images", "iso").refusal(), "types images in");
+}
