@@ -10,7 +10,9 @@ use serde_json::{Value, json};
 
 use crate::approval::plugin;
 use crate::server::refuses;
-use crate::support::{CLUSTER, HOSTS, assert_no_alarm, faults, formed, judge, wait_for};
+use crate::support::{
+    CLUSTER, HOSTS, assert_no_alarm, faults, formed, judge, start_container, wait_for,
+};
 
 /// A guest's problem is listed only after it has outlasted a migration's last steps.
 const REPORTED_WITHIN: Duration = Duration::from_secs(75);
@@ -21,8 +23,9 @@ fn a_running_guest_survives_restores_and_the_deletion_of_its_directory() -> Resu
     let n1 = lab.host("n1")?;
     let n2 = lab.host("n2")?;
     let n3 = lab.host("n3")?;
-    n2.sh("qm create 101 --name web; qm start 101")?;
-    n3.sh("pct create 301 --hostname db; pct start 301")?;
+    lab.on_every_host(|host| host.sh("ip link add vmbr0 up type bridge").map(drop))?;
+    n2.sh("qm create 101 --name web --memory 32 --net0 virtio,bridge=vmbr0; qm start 101")?;
+    n3.sh(&start_container(301, "hostname: db"))?;
     let before_migration = recorded_moment(&lab, "301")?;
     n2.sh("qm set 101 --cores 64 --delete net0; qm migrate 101 n3 --online")?;
 
@@ -30,7 +33,7 @@ fn a_running_guest_survives_restores_and_the_deletion_of_its_directory() -> Resu
     try_restore(&n1, &format!("/etc/pve/nodes --at '{before_migration}' --delete"))?;
     n2.sh("! qm start 101")?;
     n3.sh("qm status 101 | grep running; ! grep cores /etc/pve/local/qemu-server/101.conf")?;
-    n3.sh("grep net0 /run/pve-standin/101.hardware")?;
+    n3.sh("qm status 101 --verbose | grep tap101i0")?;
     remember_guests(lab.state(), &n3)?;
     judge(&lab, &HOSTS)?;
     assert_no_alarm(&lab)?;

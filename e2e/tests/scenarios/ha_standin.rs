@@ -151,7 +151,7 @@ fn disabling_a_guest_in_error_shuts_it_down_and_a_removal_purges_its_rule() -> R
         "ha-manager rules add node-affinity home --nodes n2 --resources vm:100,vm:101
          cp {FILE} saved; rm {FILE}"
     ))?;
-    wait_for(&lab, "n2", "ha-manager status | grep 'vm:100 (n2, error)'")?;
+    wait_for(&lab, "n2", r#"grep '"state": *"error"' /etc/pve/ha/manager_status"#)?;
     n2.sh(&format!("cp saved {FILE}; qm status 100 | grep running"))?;
     refuses(&n2, "ha-manager set vm:100 --state started", "in error state")?;
     n2.sh("ha-manager set vm:100 --state disabled")?;

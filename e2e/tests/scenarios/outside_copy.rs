@@ -23,13 +23,14 @@ const RESTORE: &str = "pvecmctl copy restore copy.tar --sheet sheet.txt";
 const RELEASE: &str = "pvecmctl copy release-guests";
 const SECRET: &str = "correct-horse-battery";
 const FILES: &str = "cd /etc/pve; sha256sum nodes/*/*/*.conf firewall/* user.cfg storage.cfg priv/storage/* pve-root-ca.pem";
-/// The stand-in creates these files when it starts a guest.
+/// The start of a guest creates these files.
 const NO_GUEST_HAS_RUN: &str = "! ls /run/qemu-server/*.pid && ! ls /run/lxc/*.pid";
 
 /// Creates a guest that starts at boot, a user, a secret, and a storage that is not mounted.
 fn furnish(host: &Host<'_>) -> Result<()> {
     host.sh(&format!(
-        "qm create 100 --name web --onboot 1; mkdir -p /mnt/pve/nas /etc/pve/priv/storage; cd /etc/pve
+        "qm create 100 --name web --onboot 1 --memory 32 --scsi0 local:1
+         mkdir -p /mnt/pve/nas /etc/pve/priv/storage; cd /etc/pve
          printf 'nfs: nas\\n\\tpath /mnt/pve/nas\\n\\tserver 192.0.2.9\\n\\texport /pve\\n' > storage.cfg
          echo 'user:operator@pve:1:0::::::' > user.cfg; echo '[RULES]' > firewall/100.fw
          echo {SECRET} > priv/storage/pbs.pw"
@@ -41,7 +42,7 @@ fn furnish(host: &Host<'_>) -> Result<()> {
 fn return_disks(host: &Host<'_>) -> Result<()> {
     host.sh(r"cat /etc/pve/local/*/*.conf | sed -n 's/^[a-z0-9]*: local:\([^,]*\),size=\([0-9]*G\).*/\1 \2/p' |
         while read -r name size; do
-            mkdir -p /var/lib/vz/images/${name%/*}; echo $size > /var/lib/vz/images/$name
+            test -e /var/lib/vz/images/$name || pvesm alloc local ${name%/*} ${name#*/} $size
         done")
         .map(drop)
 }

@@ -443,5 +443,10 @@ pub fn wait_for(lab: &Lab, name: &str, script: &str) -> Result<()> {
     })
 }
 
+/// A script that starts a container with these lines as its configuration. `pct create` would need a template.
+pub fn start_container(id: u32, lines: &str) -> String {
+    format!("printf '{lines}\\n' > /etc/pve/local/lxc/{id}.conf; pct start {id}")
+}
+
 /// The file of each host's recorder.
 pub const RECORD_FILE: &str = "/var/log/pvecm-recorder.jsonl";

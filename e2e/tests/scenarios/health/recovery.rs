@@ -33,7 +33,7 @@ fn whatif_follows_the_rules_the_maintenance_mode_and_the_state_error() -> Result
     start_guests(&lab, &n4, RULES)?;
     enter_maintenance(&lab, &["n3"])?;
     n4.sh(&format!("pvecm-agent files log {FAILED_GUEST}"))?;
-    fail_and_restore(&lab, &n4, FAILED_GUEST)?;
+    fail_and_restore(&n4, FAILED_GUEST)?;
 
     let mut differences = Differences::predict(&lab, "n4", RULES);
     crash(&lab, "n4")?;
@@ -79,7 +79,7 @@ fn the_step_for_a_restored_guest_in_error_keeps_it_running() -> Result<()> {
            ha-manager rules add node-affinity home --nodes n2 --resources vm:100")?;
     wait_for(&lab, "n2", &format!("{}; pvecm-agent files log 100", is_running(100)))?;
     let process = n2.sh(PROCESS)?;
-    fail_and_restore(&lab, &n2, 100)?;
+    fail_and_restore(&n2, 100)?;
 
     advice::follow(&lab, &wait_for_problem(&lab, "HaStateNotReached", "`error`")?)?;
     wait_for(&lab, "n2", "ha-manager status | grep 'vm:100 (n2, started)'")?;
@@ -231,9 +231,14 @@ fn start_guests(lab: &Lab, host: &Host<'_>, cases: &[Case]) -> Result<()> {
 }
 
 /// Deletes a running guest's configuration until HA has given up on it.
-fn fail_and_restore(lab: &Lab, host: &Host<'_>, guest: u32) -> Result<()> {
+fn fail_and_restore(host: &Host<'_>, guest: u32) -> Result<()> {
     host.sh(&format!("rm /etc/pve/local/qemu-server/{guest}.conf"))?;
-    wait_for(lab, host.name(), &format!("ha-manager status | grep 'vm:{guest} (.*error)'"))?;
+    // `ha-manager status` calls a guest without a configuration `not found`, whatever its state.
+    wait_until(SLOW, "HA to give up on the guest", || {
+        let status = ha::manager_status(host).map_err(|error| format!("{error:#}"))?;
+        let service = &status["service_status"][format!("vm:{guest}")];
+        if service["state"] == "error" { Ok(()) } else { Err(service.to_string()) }
+    })?;
     println!("{}", host.sh(&format!("pvecmctl files restore {guest} --yes"))?);
     host.sh(&is_running(guest)).map(drop)
 }

@@ -14,14 +14,17 @@ use super::site::{
 };
 use crate::health::crash;
 use crate::ssh::workstation::expect;
-use crate::support::{CLUSTER, HOSTS, kubectl, wait_for, wait_reason};
+use crate::support::{CLUSTER, HOSTS, kubectl, start_container, wait_for, wait_reason};
 
 #[test]
 fn a_run_stops_for_a_guest_or_an_osd_and_is_resumed() -> Result<()> {
     let lab = site::up(Options::scenario("comeback"), &HOSTS)?;
     install_recorded_ceph(&lab.host("n3")?)?;
-    lab.host("n2")?.sh("qm create 100; qm start 100; pct create 101; pct start 101")?;
-    lab.host("n3")?.sh("qm create 103 --onboot 1; qm start 103; pct create 104; pct start 104")?;
+    for (node, vm, onboot) in [("n2", 100, 0), ("n3", 103, 1)] {
+        lab.host(node)?
+            .sh(&format!("qm create {vm} --memory 32 --onboot {onboot}; qm start {vm}"))?;
+        lab.host(node)?.sh(&start_container(vm + 1, "hostname: db"))?;
+    }
     a_skipped_guest_stops_the_run_before_the_command(&lab)?;
     the_last_node_is_awaited_with_its_guest_and_its_osd(&lab)
 }

@@ -16,7 +16,7 @@ use crate::recovery::wait_votes;
 use crate::server::on_node::adopted;
 use crate::server::refuses;
 use crate::ssh::workstation::expect_on;
-use crate::support::{CLUSTER, HOSTS, judge, now_ms, undisturbed, wait_for};
+use crate::support::{CLUSTER, HOSTS, judge, now_ms, start_container, undisturbed, wait_for};
 
 const AUTHKEY: &str = "sha256sum /etc/corosync/authkey";
 const OWN_FILE: &str = "bwlimit: 4711";
@@ -71,6 +71,7 @@ fn four_commands_rebuild_it_and_an_old_disk_changes_nothing() -> Result<()> {
     wait_votes(&n2, (5, 5))?;
     [&n1, &n2, &n3].into_iter().try_for_each(return_disks)?;
     n1.sh("! ls /var/lib/vz/images/300")?;
+    n3.sh("! ls /var/log/pve/replicate/300-0")?;
     wait_for(
         &lab,
         "n3",
@@ -78,7 +79,8 @@ fn four_commands_rebuild_it_and_an_old_disk_changes_nothing() -> Result<()> {
     )?;
     n3.sh("grep 'HA will start vm:200' list; grep 'overwrite the disks of guest 300 on n1' list")?;
     types(&n3, RELEASE)?;
-    wait_for(&lab, "n1", "qm status 100 | grep running; ls /var/lib/vz/images/300")?;
+    wait_for(&lab, "n1", "qm status 100 | grep running")?;
+    wait_for_replication(&lab)?;
     wait_for(&lab, "n2", "qm status 200 | grep running; ! pvecmctl status | grep -i 'old system'")
 }
 
@@ -92,10 +94,21 @@ fn set_up(lab: &Lab) -> Result<()> {
     expect_on(&n1, "apply -f lms.yaml --yes", 0, &[])?;
     wait_votes(&n1, (5, 5))?;
     furnish(&n1)?;
-    lab.host("n3")?.sh("pct create 300 --onboot 1; pct start 300")?;
+    let n3 = lab.host("n3")?;
+    n3.sh("pvesm alloc local 300 vm-300-disk-0.raw 1G")?;
+    n3.sh(&start_container(300, r"onboot: 1\nrootfs: local:300/vm-300-disk-0.raw,size=1G"))?;
     n1.sh(r"printf 'local: 300-0\n\ttarget n1\n\tschedule */1\n' > /etc/pve/replication.cfg")?;
-    wait_for(lab, "n1", "ls /var/lib/vz/images/300")?;
+    wait_for_replication(lab)?;
     ha::add_guest(&lab.host("n2")?, 200)
+}
+
+/// Proxmox's scheduler replicates only on ZFS, so its attempt leaves nothing but a log.
+fn wait_for_replication(lab: &Lab) -> Result<()> {
+    if lab.host("n3")?.sh("grep stand-in /usr/bin/pvescheduler").is_ok() {
+        wait_for(lab, "n1", "ls /var/lib/vz/images/300")
+    } else {
+        wait_for(lab, "n3", "ls /var/log/pve/replicate/300-0")
+    }
 }
 
 /// Switches the copy on, off, and on again with the same sheet.

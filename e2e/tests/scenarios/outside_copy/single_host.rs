@@ -16,7 +16,7 @@ const HANG: &str = "mkdir -p /run/nas/pvecm-copies/$(cat directory)
     mkfifo /run/nas/pvecm-copies/$(cat directory)/2001-01-01_00-00-00_UTC.tar
     mount --bind /run/nas /mnt/pve/nas";
 const ANSWER: &str = "pipe=$(echo /run/nas/*/*/*.tar); exec 3<> $pipe; rm $pipe";
-const JOB: &str = r"printf 'vzdump: often\n\tschedule */1\n\tall 1\n\tstorage local\n\tprune-backups keep-last=2\n' > /etc/pve/jobs.cfg";
+const JOB: &str = r"printf 'vzdump: often\n\tschedule */1\n\tall 1\n\tstorage local\n\tprune-backups keep-last=1\n' > /etc/pve/jobs.cfg";
 const CLUSTER_ID: &str = "grep -xE '[a-z2-7]{20}' /etc/pve/cluster-id";
 /// HA keeps this guest stopped, although it has `onboot`.
 const KEPT_STOPPED: &str =
@@ -37,7 +37,8 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     let n1 = lab.host("n1")?;
     refuses(&n1, ENABLE, "/mnt/pve/nas is not mounted")?;
     n1.sh(MOUNT)?;
-    n1.sh(&format!("systemctl stop pvescheduler; qm create 101 --onboot 1; {JOB}"))?;
+    n1.sh(&format!("systemctl stop pvescheduler; {JOB}"))?;
+    n1.sh("qm create 101 --onboot 1 --memory 32 --scsi0 local:1")?;
     n1.sh(KEPT_STOPPED)?;
     let old_id = n1.sh(CLUSTER_ID)?;
     // The manual of version 0.2.0 had this form, whose second run empties the file.
@@ -59,7 +60,7 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     agents::put(&n1, &binaries::package()?)?;
     saved.put(&n1)?;
     n1.sh("mkdir -p /var/lib/vz/dump; cd /var/lib/vz/dump
-           touch vzdump-qemu-100-2020_01_01.vma vzdump-qemu-100-2020_01_02.vma")?;
+           touch vzdump-qemu-100-2020_01_01-00_00_00.vma vzdump-qemu-100-2020_01_02-00_00_00.vma")?;
     let backups = n1.sh(BACKUPS)?;
     restores_all_but_the_cluster_id(&n1, &old_id)?;
     ensure!(n1.sh(FILES)? == files, "the files differ from\n{files}");
