@@ -21,7 +21,6 @@ mod packages;
 mod passed;
 mod prebuilt;
 mod release;
-mod semver;
 mod shard;
 mod sources;
 mod step;

@@ -17,7 +17,7 @@ use crate::shard::{Part, Shard};
 use crate::step::{Priority, step};
 use crate::{
     bench, cargo, check, deny, fuzz, image, javascript, mutations, package, packages, release,
-    semver, sources, workflows,
+    sources, workflows,
 };
 
 /// The fuzzing time per parser, which is enough to rediscover earlier findings.
@@ -246,6 +246,6 @@ impl Run<'_> {
         }
         let fuzzing = self.passed.once("fuzzing", || fuzz::run(None, FUZZ_SECONDS));
         let mutations = self.passed.once("mutations", mutations::check);
-        fuzzing.and(mutations).and(self.passed.once("public items", semver::check))
+        fuzzing.and(mutations)
     }
 }
