@@ -53,7 +53,7 @@ fn pvecm_renews_the_authority_and_a_certificate_from_a_replaced_one() {
     host.inspection.now_secs = 360 * DAY_SECS;
     let problems = host.problems();
     let expiry = problems.iter().find(|it| it.code == Code::AuthorityExpires).unwrap();
-    let advice = expiry.description();
+    let advice = &expiry.next;
     assert!(advice.contains("`pvecm updatecerts`") && !advice.contains("away"), "{advice}");
 }
 

@@ -5,7 +5,7 @@ use super::*;
 
 /// A cluster without claims whose hosts remember an earlier PveCluster, and whose spec asks for a change.
 async fn recreated(memories: [Value; 3]) -> Shared {
-    let server = healthy().await;
+    let server = Box::pin(healthy()).await;
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["status"].take();
         cluster["spec"]["links"][0]["priority"] = json!(20);

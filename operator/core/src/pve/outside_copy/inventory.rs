@@ -48,12 +48,13 @@ impl Listing {
 /// begins with a tilde, and an unknown one is a dash.
 fn listed_volume(columns: &[&str]) -> Option<(String, Option<u64>)> {
     let is_size = |it: &str| it == "-" || it.trim_start_matches('~').parse::<u64>().is_ok();
-    let (name, size) = match columns {
-        [name @ .., _format, _kind, size, guest] if is_size(size) && is_size(guest) => (name, size),
-        [name @ .., _format, _kind, size] if is_size(size) => (name, size),
+    let (name, kind, size) = match columns {
+        [name @ .., _, kind, size, guest] if is_size(size) && is_size(guest) => (name, kind, size),
+        [name @ .., _, kind, size] if is_size(size) => (name, kind, size),
         _ => return None,
     };
-    name.first()?.contains(':').then(|| (name.join(" "), size.parse().ok()))
+    let is_volume = name.first()?.contains(':') && kind.starts_with(char::is_alphabetic);
+    is_volume.then(|| (name.join(" "), size.parse().ok()))
 }
 
 /// The listings of one node, by storage.
