@@ -85,13 +85,7 @@ fn run(options: &Options) -> Result<()> {
         is_forced_local: options.local,
     };
     daemon::clear_mount_point(&options.mount)?;
-    let (mut tree, delay) = match setup.store.load()? {
-        Some(tree) => (tree, Duration::ZERO),
-        None => (first_tree(&setup, options.local)?, Duration::from_secs(options.join_delay)),
-    };
-    if tree.file("corosync.conf").is_none() && cluster_id::is_missing(&tree) {
-        add_cluster_id(&setup, &mut tree)?;
-    }
+    let (tree, delay) = load_tree(&setup, options)?;
     let clustered = tree.file("corosync.conf").is_some() && !options.local;
     if options.local && tree.file("corosync.conf").is_some() {
         tracing::warn!("[main] notice: forcing local mode (although corosync.conf exists)");
@@ -107,6 +101,18 @@ fn run(options: &Options) -> Result<()> {
         daemon::report_ready()?;
     }
     daemon::serve(session, signals, &options.mount, &pid_file, move || cfs.close())
+}
+
+/// Returns the tree, and the time to wait before joining the cluster.
+fn load_tree(setup: &Setup, options: &Options) -> Result<(Tree, Duration)> {
+    let (mut tree, delay) = match setup.store.load()? {
+        Some(tree) => (tree, Duration::ZERO),
+        None => (first_tree(setup, options.local)?, Duration::from_secs(options.join_delay)),
+    };
+    if tree.file("corosync.conf").is_none() && cluster_id::is_missing(&tree) {
+        add_cluster_id(setup, &mut tree)?;
+    }
+    Ok((tree, delay))
 }
 
 /// Creates the tree for a host without a database. It is saved immediately, so that the imported

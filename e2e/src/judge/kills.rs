@@ -91,7 +91,9 @@ fn killed(journal: &str, task_log: &str) -> Result<Vec<Run>> {
 }
 
 fn ended_runs(journal: &str) -> Result<Vec<Run>> {
-    let (started, ended, fenced) = (Regex::new(STARTED)?, Regex::new(ENDED)?, Regex::new(FENCED)?);
+    let started = Regex::new(STARTED)?;
+    let ended = Regex::new(ENDED)?;
+    let fenced = Regex::new(FENCED)?;
     let mut running = BTreeMap::new();
     let mut runs: Vec<Run> = Vec::new();
     for line in journal.lines() {
