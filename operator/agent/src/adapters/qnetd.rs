@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{self, Read, Write};
 use std::net::IpAddr;
-use std::os::unix::fs::chown;
+use std::os::unix::fs::{DirBuilderExt, chown};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::Command;
@@ -22,6 +22,8 @@ use crate::base::certificate::{answers, asks_for, opens, to_der, to_pem};
 use crate::ports::{FileOperation, HostError, QnetdClients, QnetdServer};
 
 const DATABASE: &str = "/etc/corosync/qnetd/nssdb";
+/// This file is in the database's directory while the agent creates the CA.
+const UNFINISHED: &str = "pvecm-unfinished";
 /// The daemon's PID file.
 const PID_FILE: &str = "/run/corosync-qnetd/corosync-qnetd.pid";
 const DAEMON: &str = "corosync-qnetd";
@@ -43,7 +45,8 @@ pub struct Qnetd(Folders);
 
 impl QnetdServer for Qnetd {
     fn authority(&self) -> Option<String> {
-        self.0.look(Path::new(DATABASE))?.authority
+        let database = Path::new(DATABASE);
+        self.0.look(database)?.authority.filter(|_| !database.join(UNFINISHED).exists())
     }
 
     fn serves(&self) -> bool {
@@ -59,7 +62,7 @@ impl QnetdServer for Qnetd {
     }
 
     fn initialise(&self) -> BoxFuture<'_, Result<(), HostError>> {
-        async { initialise() }.boxed()
+        async { create_whole(Path::new(DATABASE), initialise) }.boxed()
     }
 
     fn sign(&self, cluster: &ClusterName, request: &str) -> Result<String, HostError> {
@@ -134,6 +137,26 @@ fn listed(response: &str) -> QnetdClients {
     voters
 }
 
+/// The tool refuses a database that exists. So one that a restart of the agent has left unfinished
+/// is deleted first. Any other database stays.
+fn create_whole(
+    database: &Path,
+    create: impl FnOnce() -> Result<(), HostError>,
+) -> Result<(), HostError> {
+    let describe = FileOperation::Write.of(DATABASE);
+    let marker = database.join(UNFINISHED);
+    if marker.exists() {
+        fs::remove_dir_all(database).map_err(&describe)?;
+    }
+    if database.exists() {
+        return create();
+    }
+    fs::DirBuilder::new().mode(0o750).create(database).map_err(&describe)?;
+    fs::write(&marker, "").map_err(&describe)?;
+    create()?;
+    Ok(fs::remove_file(marker).map_err(describe)?)
+}
+
 /// Creates the CA. The tool makes root the owner, so the daemon's group is then given access, as
 /// Debian's package does.
 fn initialise() -> Result<(), HostError> {
@@ -170,6 +193,23 @@ Cluster \"six\":
     Node ID 1:
         Client address:\t\tfd00::9:40244
 ";
+
+    #[test]
+    fn only_a_database_that_the_agent_has_left_unfinished_is_created_again() {
+        let directory = tempfile::tempdir().unwrap();
+        let database = directory.path().join("nssdb");
+        let keys = database.join("key4.db");
+        let create = |key: &str| -> Result<(), HostError> {
+            Ok(fs::File::create_new(&keys)?.write_all(key.as_bytes())?)
+        };
+        let interrupted = || create("first").and(Err(HostError::NoAuthority));
+        create_whole(&database, interrupted).unwrap_err();
+        create_whole(&database, || create("second")).unwrap();
+        for _twice in 0..2 {
+            create_whole(&database, || create("third")).unwrap_err();
+        }
+        assert_eq!(fs::read_to_string(&keys).unwrap(), "second");
+    }
 
     #[test]
     fn parses_clients_by_cluster_and_address() {
