@@ -117,6 +117,16 @@ fails_to_unplug() {
     done
 }
 
+# For a container's interface $1 that its host manages, pct leaves a DHCP client behind. A sleeping process stands in for it.
+start_dhcp_client() {
+    local new=${pending[$1]:-} hook=/var/lib/lxc/$id/hook
+    ! is_vm && [[ $(property host-managed "$new") == 1 && $(property ip "$new") == dhcp ]] || return 0
+    [[ $(property ip "${main[$1]:-}") != dhcp ]] || return 0
+    mkdir -p "$hook"
+    setsid sleep 600 <&- &>/dev/null &
+    echo $! >"$hook/dhclient4-$(property name "$new").pid"
+}
+
 # Applies those changes of the keys in the arguments that the running guest can take.
 hotplug_keys() {
     local key plugged=()

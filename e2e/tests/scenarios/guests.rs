@@ -25,7 +25,7 @@ fn a_running_guest_survives_restores_and_the_deletion_of_its_directory() -> Resu
     let n3 = lab.host("n3")?;
     lab.on_every_host(|host| host.sh("ip link add vmbr0 up type bridge").map(drop))?;
     n2.sh("qm create 101 --name web --memory 32 --net0 virtio,bridge=vmbr0; qm start 101")?;
-    n3.sh(&start_container(301, "hostname: db"))?;
+    n3.sh(&start_container(301, r"hostname: db\nnet0: name=eth0,bridge=vmbr0"))?;
     let before_migration = recorded_moment(&lab, "301")?;
     n2.sh("qm set 101 --cores 64 --delete net0; qm migrate 101 n3 --online")?;
 
