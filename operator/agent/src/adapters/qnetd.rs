@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{self, Read, Write};
 use std::net::IpAddr;
-use std::os::unix::fs::{DirBuilderExt, chown};
+use std::os::unix::fs::{PermissionsExt, chown};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::Command;
@@ -151,10 +151,12 @@ fn create_whole(
     if database.exists() {
         return create();
     }
-    fs::DirBuilder::new().mode(0o750).create(database).map_err(&describe)?;
+    fs::create_dir(database).map_err(&describe)?;
     fs::write(&marker, "").map_err(&describe)?;
+    // The agent's umask would keep the daemon's group out.
+    fs::set_permissions(database, fs::Permissions::from_mode(0o750)).map_err(&describe)?;
     create()?;
-    Ok(fs::remove_file(marker).map_err(describe)?)
+    fs::remove_file(marker).map_err(describe)
 }
 
 /// Creates the CA. The tool makes root the owner, so the daemon's group is then given access, as
@@ -209,6 +211,7 @@ Cluster \"six\":
             create_whole(&database, || create("third")).unwrap_err();
         }
         assert_eq!(fs::read_to_string(&keys).unwrap(), "second");
+        assert_eq!(database.metadata().unwrap().permissions().mode() & 0o777, 0o750);
     }
 
     #[test]
