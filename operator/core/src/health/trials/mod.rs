@@ -112,6 +112,13 @@ impl Failure {
         drops.iter().any(|start| self.error.starts_with(start))
     }
 
+    /// Whether the connection was made, and then stayed silent. One such failure proves nothing: a
+    /// firewall that starts during a login drops its answers, and a node's firewall starts soon after
+    /// its join.
+    fn has_timed_out(&self) -> bool {
+        self.stop == Stop::Other && self.error.contains("timed out")
+    }
+
     /// Whether sshd has seen the login. It then logs the failure, and fail2ban may count it.
     #[must_use]
     pub const fn has_reached_daemon(&self) -> bool {

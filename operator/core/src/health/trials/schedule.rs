@@ -159,11 +159,12 @@ impl Schedule {
                 let since = entry.failure.as_ref().map_or(now, |it| it.since);
                 let is_logged = trial.function != Function::Proxy && failure.has_reached_daemon();
                 let age = now.saturating_sub(since);
-                let has_lasted = is_logged || age >= LASTED_AFTER;
+                let is_first_timeout = entry.failure.is_none() && failure.has_timed_out();
+                let has_lasted = is_logged && !is_first_timeout || age >= LASTED_AFTER;
                 let pause = match (is_logged, has_lasted) {
-                    (true, _) => age.clamp(2 * AGAIN, Duration::from_secs(HOUR_SECS.into())),
+                    (true, true) => age.clamp(2 * AGAIN, Duration::from_secs(HOUR_SECS.into())),
                     (false, true) => AGAIN,
-                    (false, false) => SOON,
+                    (_, false) => SOON,
                 };
                 let failure = Some(Failing { failure, since, has_lasted });
                 let next = Some(now + pause);

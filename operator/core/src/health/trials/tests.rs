@@ -98,6 +98,30 @@ fn a_port_that_answers_again_within_seconds_has_not_failed() {
 }
 
 #[test]
+fn a_login_that_times_out_has_failed_only_at_its_second_attempt() {
+    let without_banner = |_: &Trial| {
+        Err(Failure::of_ssh(
+            "Connection timed out during banner exchange\r\nConnection to 10.0.0.2 port 22 timed out",
+        ))
+    };
+    let mut agent = Agent::of(1, 2);
+    let fail_once = |agent: &mut Agent| {
+        agent.answer = without_banner;
+        agent.nodes[1].inputs.push('x');
+        assert_eq!(agent.logins_during(1), ["n2"]);
+        assert!(agent.failing().is_empty() && !agent.schedule.is_settled());
+    };
+    fail_once(&mut agent);
+    agent.answer = |_| Ok(Vec::new());
+    agent.logins_during(2);
+    assert!(agent.failing().is_empty() && agent.schedule.is_settled());
+
+    fail_once(&mut agent);
+    assert_eq!(agent.logins_during(2), ["n2"]);
+    assert_eq!(agent.failing(), [("n2".to_owned(), Function::Login)]);
+}
+
+#[test]
 fn a_failed_handshake_leads_to_a_login() {
     let mut agent = Agent::of(1, 3);
     agent.answer = silent_n3;
