@@ -12,13 +12,15 @@ use crate::support::{HOSTS, assert_no_alarm, changes, formed, get};
 const IDLE_PERIOD: Duration = Duration::from_secs(60);
 
 /// Lists the files written after the marker file /run/rest, on the host's disk and in /etc/pve (a
-/// separate file system). It skips logs, the state of chrony and systemd, Proxmox's statistics, and
-/// what the LRMs rewrite: their status, and with it the database of pmxcfs.
+/// separate file system). It skips logs, the state of chrony and systemd, Proxmox's statistics, the
+/// state that pvescheduler rewrites each minute, and what the LRMs rewrite: their status, and with it
+/// the database of pmxcfs.
 const WRITTEN: &str = "find / /etc/pve -ignore_readdir_race -xdev -type f \
     ! -path '/etc/pve/.*' ! -path '/var/log/*' ! -path '/var/lib/chrony/*' \
     ! -path '/var/lib/systemd/*' ! -path '/tmp/*' ! -path '/var/tmp/*' \
     ! -path '/etc/pve/nodes/*/lrm_status*' ! -path '/var/lib/pve-cluster/config.*' \
-    ! -path '/var/lib/rrdcached/*' -cnewer /run/rest";
+    ! -path '/var/lib/rrdcached/*' ! -path '/var/lib/pve-manager/pve-replication-state.*' \
+    -cnewer /run/rest";
 
 #[test]
 #[ignore = "CI runs it in shared_cluster"]
