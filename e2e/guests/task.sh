@@ -18,7 +18,7 @@ fail() {
 
 select_guest() {
     guest=$1 id=${1#*:}
-    [[ $id =~ ^[0-9]+$ ]] || fail "'$id' is no guest ID"
+    [[ $id =~ ^[1-9][0-9]{2,8}$ ]] || fail "'$id' is no guest ID"
     config_path conf "$guest" "$HOST"
 }
 

@@ -16,8 +16,8 @@ const UNFIT: [(&str, &str, &str, &str); 9] = [
     ("n2", "touch /etc/pve/local/lxc/7.conf", "rm /etc/pve/local/lxc/7.conf", "it has a guest"),
     (
         "n3",
-        "cd /etc/pve/local/qemu-server; echo 'cores: 1' > 8.conf; qm start 8; rm 8.conf",
-        "systemctl stop guest-8",
+        "cd /etc/pve/local/qemu-server; echo 'memory: 32' > 800.conf; qm start 800; rm 800.conf",
+        "pid=$(cat /run/qemu-server/800.pid); kill $pid; timeout 20 tail --pid=$pid -f /dev/null",
         "a guest runs on it",
     ),
     ("n1", "touch /etc/corosync/authkey", "rm /etc/corosync/authkey", "it belongs to a cluster"),
@@ -52,7 +52,8 @@ const UNFIT: [(&str, &str, &str, &str); 9] = [
 
 /// Lists the places in which the run and the product write. The daemons' own files are left out.
 const FILES: &str = r"find /root /etc /usr/local /usr/bin /var/lib -path /var/lib/pve-cluster -prune -o \
-    -path /var/lib/systemd -prune -o -path /var/lib/wtmpdb -prune -o -type f ! -path '/etc/pve/.*' ! -name 'lrm_status*' \
+    -path /var/lib/systemd -prune -o -path /var/lib/wtmpdb -prune -o -path /var/lib/rrdcached -prune -o \
+    -type f ! -path '/etc/pve/.*' ! -name 'lrm_status*' ! -name 'pve-replication-state.*' \
     -printf '%p %s %T@\n' | sort";
 
 fn arguments(nodes: &[&str], more: &[&str]) -> Vec<String> {
