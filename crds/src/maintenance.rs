@@ -9,12 +9,13 @@ use serde::{Deserialize, Serialize};
 /// The annotation of a `PveCluster` that requests the permission for a node. There is one, so only one node
 /// can have it.
 pub const NODE_ANNOTATION: &str = "pvecm.io/maintenance";
-/// With the value `true`, HA first moves its guests off that node.
+/// With the value `false`, HA does not move its guests off that node.
 pub const HA_ANNOTATION: &str = "pvecm.io/maintenance-ha";
 /// With the value `true`, the node gets the permission although Ceph objects.
 pub const IGNORE_CEPH_ANNOTATION: &str = "pvecm.io/maintenance-ignore-ceph";
-/// With the value `true`, the node's OSDs get Ceph's flag `noout` until they are back.
-#[doc(hidden)]
+/// With the value `true`, the node gets the permission although its reboot would shut guests down.
+pub const ALLOW_SHUTDOWN_ANNOTATION: &str = "pvecm.io/maintenance-allow-shutdown";
+/// With the value `false`, the node's OSDs do not get Ceph's flag `noout`.
 pub const NOOUT_ANNOTATION: &str = "pvecm.io/maintenance-noout";
 /// The entries of `status.maintenance.missing`, separated by commas, without which the maintenance ends.
 #[doc(hidden)]
@@ -43,8 +44,8 @@ pub struct Maintenance {
     pub moves_ha_guests: bool,
     /// When this state began.
     pub since: Time,
-    /// Whether the annotation `pvecm.io/maintenance-noout=true` has asked for Ceph's flag `noout` on
-    /// the node's OSDs.
+    /// Whether the node's OSDs get Ceph's flag `noout`. The annotation `pvecm.io/maintenance-noout=false`
+    /// prevents that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sets_noout: bool,
     /// The OSDs on which the node's agent has set that flag, by its last report.

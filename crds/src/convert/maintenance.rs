@@ -8,14 +8,15 @@ use kube::ResourceExt as _;
 use pvecm_core::rollout::ManagedCluster;
 use pvecm_core::rollout::maintenance as core;
 use pvecm_core::rollout::maintenance::comeback::{self, CephState, Comeback, NodeGuests};
+use pvecm_core::rollout::maintenance::harm::is_ha_active;
 use pvecm_core::rollout::maintenance::{Answer, Permission, PermissionState, Standing};
 use pvecm_core::situation::guest_table::GuestTable;
 
 use super::guest_table::ids_to_core as ids;
 use crate::cluster::{NodeStatus, PveClusterStatus};
 use crate::maintenance::{
-    CephReport, HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState,
-    NOOUT_ANNOTATION, RunningBefore, WITHOUT_ANNOTATION,
+    ALLOW_SHUTDOWN_ANNOTATION, CephReport, HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance,
+    MaintenanceState, NOOUT_ANNOTATION, RunningBefore, WITHOUT_ANNOTATION,
 };
 use crate::{PveCluster, PveHost, limited};
 
@@ -27,11 +28,13 @@ pub(super) fn maintenance<'a>(
 ) -> core::Maintenance {
     let mut maintenance = core::Maintenance::default();
     maintenance.requested = cluster.maintenance_request().map(str::to_owned);
-    maintenance.moves_ha_guests = is_set(cluster, HA_ANNOTATION);
-    maintenance.comeback.wants_noout = is_set(cluster, NOOUT_ANNOTATION);
+    maintenance.moves_ha_guests =
+        !has_value(cluster, HA_ANNOTATION, "false") && is_ha_active(&state.observed);
+    maintenance.allows_shutdown = has_value(cluster, ALLOW_SHUTDOWN_ANNOTATION, "true");
+    maintenance.comeback.wants_noout = !has_value(cluster, NOOUT_ANNOTATION, "false");
     let Some(stored) = cluster.maintenance() else { return maintenance };
     let host = host_of(&stored.node);
-    let ignores_ceph = is_set(cluster, IGNORE_CEPH_ANNOTATION);
+    let ignores_ceph = has_value(cluster, IGNORE_CEPH_ANNOTATION, "true");
     maintenance.permission = Some(stored.into());
     maintenance.answer = host.and_then(|host| answer(stored, host, ignores_ceph));
     let nodes = cluster.status.iter().flat_map(|status| &status.nodes);
@@ -48,8 +51,8 @@ pub(super) fn maintenance<'a>(
     maintenance
 }
 
-fn is_set(cluster: &PveCluster, annotation: &str) -> bool {
-    cluster.annotations().get(annotation).is_some_and(|value| value == "true")
+fn has_value(cluster: &PveCluster, annotation: &str, value: &str) -> bool {
+    cluster.annotations().get(annotation).is_some_and(|stored| stored == value)
 }
 
 impl PveCluster {

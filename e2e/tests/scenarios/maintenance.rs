@@ -39,7 +39,7 @@ fn a_rolling_reboot_of_five_nodes_survives_interruptions() -> Result<()> {
             lab.operator()?.kill()?;
             lab.operator()?.start()?;
             refused(&lab, "begin n4", "n2 is in maintenance")?;
-            refused(&lab, "each -- true", "another run has not ended")?;
+            refused(&lab, "each --yes -- true", "another run has not ended")?;
         } else if name == "n3" {
             each.kill()?;
             each.wait()?;
@@ -50,12 +50,6 @@ fn a_rolling_reboot_of_five_nodes_survives_interruptions() -> Result<()> {
         // The command ends while the node is down.
         lab.host(name)?.power_off()?;
         fs::remove_file(&turn)?;
-        wait_until(SOON, "the permission to be returned", || {
-            match plugin(&lab, &kubeconfig(&lab), &["status"]) {
-                Ok(output) if output.stdout.contains(&format!("{name}, Returning")) => Ok(()),
-                other => Err(format!("{other:?}")),
-            }
-        })?;
         lab.host(name)?.boot()?;
     }
     let status =
@@ -84,10 +78,10 @@ fn ceph_a_change_and_a_dead_node_each_keep_a_node_up() -> Result<()> {
     let n1 = lab.host("n1")?;
     site::install_recorded_ceph(&n1)?;
     n1.sh("touch ceph/degraded")?;
-    refused(&lab, "begin n1", "unsafe to stop osd(s)")?;
+    refused(&lab, "begin n1 --no-noout", "unsafe to stop osd(s)")?;
     let run = |words: &str| plugin(&lab, &kubeconfig(&lab), &words.split(' ').collect::<Vec<_>>());
-    let forced = run("maintenance begin n1 --ignore-ceph")?;
-    ensure!(forced.success() && forced.stderr.contains("ceph osd set noout"), "{forced:?}");
+    let forced = run("maintenance begin n1 --ignore-ceph --no-noout")?;
+    ensure!(forced.success(), "{forced:?}");
     ensure!(run("maintenance end")?.success());
     n1.sh("grep -x 'osd ok-to-stop 2' ceph/asked; rm ceph/degraded; ! grep set-group ceph/asked")?;
     let both = std::thread::scope(|scope| {
@@ -145,7 +139,7 @@ fn start_each(lab: &Lab, turns: &Path, flags: &[&str]) -> Result<Child> {
         .current_dir(turns)
         .stdin(std::process::Stdio::null());
     command
-        .args(["maintenance", "each", "--timeout=3m"])
+        .args(["maintenance", "each", "--yes", "--timeout=3m"])
         .args(flags)
         .args(["--", "sh", "-c", script]);
     command.spawn().context("cannot start the plugin")

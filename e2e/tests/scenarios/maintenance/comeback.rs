@@ -31,7 +31,7 @@ fn a_run_stops_for_a_guest_or_an_osd_and_is_resumed() -> Result<()> {
 
 fn a_skipped_guest_stops_the_run_before_the_command(lab: &Lab) -> Result<()> {
     lab.host("n2")?.sh("sed -i '1i lock: backup' /etc/pve/qemu-server/100.conf")?;
-    let each = format!("{DRAIN} -- touch ran-on-{{}}");
+    let each = format!("{DRAIN} --yes --no-reboot -- touch ran-on-{{}}");
     expect(
         lab,
         &format!("maintenance each --nodes n2 {each}"),
@@ -49,10 +49,14 @@ fn a_skipped_guest_stops_the_run_before_the_command(lab: &Lab) -> Result<()> {
 
 fn the_last_node_is_awaited_with_its_guest_and_its_osd(lab: &Lab) -> Result<()> {
     let n3 = lab.host("n3")?;
-    wait_for_plan(lab, REBOOT, "n3: guests 100, 101, 104 would stay off")?;
+    let reboot = format!("--allow-shutdown {REBOOT}");
+    wait_for_plan(lab, &reboot, "n3: guests 100, 101, 104 would stay off")?;
+    for refused in [&format!("each {REBOOT}"), "begin n3"] {
+        expect(lab, &format!("maintenance {refused}"), 1, &["n3 runs guests", "--allow-shutdown"])?;
+    }
     n3.sh("systemctl disable ceph-osd@2; sed -i '1i lock: migrate' /etc/pve/qemu-server/103.conf")?;
     let rebooted = with_reboots(lab, Duration::ZERO, || {
-        start_plugin(lab, &format!("maintenance each --nodes n3 --noout {REBOOT}"))?;
+        start_plugin(lab, &format!("maintenance each --nodes n3 {reboot}"))?;
         wait_for_maintenance(lab, "missing", &json!(["103", "osd.2"]))
     })?;
     ensure!(rebooted == ["n3"], "{rebooted:?}");
@@ -61,13 +65,13 @@ fn the_last_node_is_awaited_with_its_guest_and_its_osd(lab: &Lab) -> Result<()> 
     kill_plugin(lab)?;
     n3.sh("test -e ceph/noout")?;
     let named = ["guest 103 does not run, and Ceph's osd.2 is not up", "--without 103,osd.2"];
-    expect(lab, &format!("maintenance each --resume --timeout 3s {REBOOT}"), 1, &named)?;
+    expect(lab, &format!("maintenance each --resume --timeout 3s {reboot}"), 1, &named)?;
     for node in ["n1", "n3"] {
         expect(lab, &format!("maintenance begin {node}"), 1, &["n3 is not back"])?;
     }
     n3.sh("systemctl start ceph-osd@2; qm unlock 103; qm start 103")?;
     let start = "pvenode startall --force 1 --vms 100,101,104";
-    expect(lab, &format!("maintenance each --resume {REBOOT}"), 0, &["are done", "On n3", start])?;
+    expect(lab, &format!("maintenance each --resume {reboot}"), 0, &["are done", "On n3", start])?;
     n3.sh(&format!("test ! -e ceph/noout; {start}; pct status 104 | grep running")).map(drop)
 }
 
@@ -78,16 +82,22 @@ fn kubectl_gets_the_same_checks_and_the_plan_names_what_ha_cannot_move() -> Resu
     let n3 = lab.host("n3")?;
     install_recorded_ceph(&n3)?;
     n3.sh("qm create 103 --onboot 1; qm start 103")?;
-    wait_for_plan(&lab, REBOOT, "n3: a reboot shuts down guest 103")?;
+    wait_for_plan(
+        &lab,
+        &format!("--allow-shutdown {REBOOT}"),
+        "n3: a reboot shuts down guest 103",
+    )?;
     // The agent may have read the file while it had only the lock of `qm create`.
     let has_onboot = "--for=jsonpath={.status.health.guestTable.nodes[0].startedAtBoot[0]}=103";
     kubectl(&lab, &["wait", "pvehost/n3", has_onboot, "--timeout=60s"])?;
     let annotate =
         |pairs: &[&str]| kubectl(&lab, &[&["annotate", "pvecluster", CLUSTER], pairs].concat());
-    annotate(&["pvecm.io/maintenance=n3", "pvecm.io/maintenance-noout=true"])?;
+    annotate(&["pvecm.io/maintenance=n3"])?;
+    wait_for_maintenance(&lab, "state", &json!("Refused"))?;
+    annotate(&["pvecm.io/maintenance-allow-shutdown=true"])?;
     wait_for_maintenance(&lab, "state", &json!("Granted"))?;
     n3.sh("test -e ceph/noout; systemctl stop ceph-osd@2; qm stop 103")?;
-    annotate(&["pvecm.io/maintenance-", "pvecm.io/maintenance-noout-"])?;
+    annotate(&["pvecm.io/maintenance-", "pvecm.io/maintenance-allow-shutdown-"])?;
     wait_for_maintenance(&lab, "missing", &json!(["103", "osd.2"]))?;
     annotate(&["pvecm.io/maintenance-without=103"])?;
     wait_for_maintenance(&lab, "missing", &json!(["osd.2"]))?;
@@ -107,10 +117,10 @@ fn kubectl_gets_the_same_checks_and_the_plan_names_what_ha_cannot_move() -> Resu
     let rule = "guest 200, because the HA rule pin allows only n2";
     let disk = "guest 201, because a disk is on the local storage local";
     for why in [rule, disk, "guest 202, because n1 lacks the bridge vmbr7"] {
-        wait_for_plan(&lab, &format!("--ha {REBOOT}"), why)?;
+        wait_for_plan(&lab, &format!("--allow-shutdown {REBOOT}"), why)?;
     }
-    expect(&lab, "maintenance begin n2 --ha", 1, &["n2 must not go down", rule])?;
-    expect(&lab, &format!("maintenance each --nodes n2 --ha {REBOOT}"), 1, &[rule, "leave out"])?;
+    expect(&lab, "maintenance begin n2", 1, &["n2 must not go down", rule])?;
+    expect(&lab, &format!("maintenance each --nodes n2 {REBOOT}"), 1, &[rule, "--no-ha"])?;
     // The processes have never had that hardware.
     n2.sh("for id in 201 202; do echo 'cores: 1' > /etc/pve/qemu-server/$id.conf; done").map(drop)
 }
@@ -127,9 +137,9 @@ fn a_backup_is_not_aborted_and_the_guests_of_ha_return() -> Result<()> {
     wait_for(&lab, "n2", "grep 'lock: backup' /etc/pve/qemu-server/100.conf")?;
     expect(&lab, "maintenance begin n2", 1, &["n2 runs a backup"])?;
     let arguments = format!("--nodes n2 --timeout 4m {DRAIN} {REBOOT}");
-    expect(&lab, &format!("maintenance each {arguments}"), 1, &["HA keeps guest 200", "--ha"])?;
-    let each = format!("maintenance each --resume --ha {arguments}");
-    expect(&lab, &each, 1, &["has begun without --ha"])?;
+    let without_ha = format!("maintenance each --no-ha {arguments}");
+    expect(&lab, &without_ha, 1, &["HA keeps guest 200", "without --no-ha"])?;
+    let each = format!("maintenance each --resume {arguments}");
     expect(&lab, "maintenance end", 0, &["has ended"])?;
     let rebooted =
         with_reboots(&lab, Duration::ZERO, || expect(&lab, &each, 0, &["are done"]).map(drop))?;
@@ -180,21 +190,25 @@ fn a_real_container_is_found_and_awaited() -> Result<()> {
     let n3 = lab.host("n3")?;
     n3.sh(CREATE)?;
     n3.sh(START)?;
-    wait_for_plan(&lab, REBOOT, "n3: a reboot shuts down guest 200")?;
+    wait_for_plan(
+        &lab,
+        &format!("--allow-shutdown {REBOOT}"),
+        "n3: a reboot shuts down guest 200",
+    )?;
     expect(
         &lab,
-        "maintenance each --nodes n3 --drain true -- false",
+        "maintenance each --nodes n3 --drain true --yes -- false",
         1,
         &["not empty", "guest 200"],
     )?;
     n3.sh(STOP)?;
-    start_plugin(&lab, "maintenance each --resume --drain true -- true")?;
+    start_plugin(&lab, "maintenance each --resume --drain true --yes --no-reboot -- true")?;
     wait_for_maintenance(&lab, "missing", &json!(["200"]))?;
     kill_plugin(&lab)?;
-    let resume = "maintenance each --resume --timeout 3s -- false";
+    let resume = "maintenance each --resume --timeout 3s --yes -- false";
     expect(&lab, resume, 1, &["guest 200 does not run"])?;
     n3.sh(START)?;
-    expect(&lab, "maintenance each --resume -- false", 0, &["are done"])?;
+    expect(&lab, "maintenance each --resume --yes -- false", 0, &["are done"])?;
     // The judge can read only the volumes of the stand-in's guests.
     n3.sh(STOP).map(drop)
 }

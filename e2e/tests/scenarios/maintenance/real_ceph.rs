@@ -121,7 +121,7 @@ fn three_nodes_are_drained_and_rebooted_while_a_client_writes() -> Result<()> {
     lab.host("n1")?.sh("qm create 100; qm start 100")?;
     let before = marked_out(&lab)?;
     let began = now_ms();
-    let each = format!("maintenance each --noout --timeout 5m {DRAIN} {REBOOT}");
+    let each = format!("maintenance each --timeout 5m {DRAIN} {REBOOT}");
     let flags =
         ["noout is set on osd.0", "noout is set on osd.1", "noout is set on osd.2", "are done"];
     let rebooted = with_reboots(&lab, DOWNTIME, || expect(&lab, &each, 0, &flags).map(drop))?;
@@ -143,7 +143,7 @@ fn three_nodes_are_drained_and_rebooted_while_a_client_writes() -> Result<()> {
 fn no_flag_outlasts_a_crash_and_a_failed_osd_stops_the_run() -> Result<()> {
     let lab = up("ceph-crashes")?;
     ceph(&lab, "osd set-group noout osd.0")?;
-    expect(&lab, "maintenance each --nodes n1 --noout -- true", 0, &["are done"])?;
+    expect(&lab, "maintenance each --nodes n1 --yes --no-reboot -- true", 0, &["are done"])?;
     ensure!(flagged(&lab)? == ["osd.0"], "the administrator's flag is gone");
     everything_is_killed_halfway(&lab)?;
     the_last_osd_does_not_start(&lab)?;
@@ -151,18 +151,18 @@ fn no_flag_outlasts_a_crash_and_a_failed_osd_stops_the_run() -> Result<()> {
 }
 
 fn everything_is_killed_halfway(lab: &Lab) -> Result<()> {
-    start_plugin(lab, "maintenance each --nodes n2 --noout -- sleep 300")?;
+    start_plugin(lab, "maintenance each --nodes n2 --yes -- sleep 300")?;
     wait_for_maintenance(lab, "state", &json!("Granted"))?;
     kill_plugin(lab)?;
     lab.operator()?.kill()?;
     lab.host("n2")?.sh("systemctl kill --signal=KILL pvecm-agent")?;
     wait_for_flags(lab, &["osd.0", "osd.1"])?;
     lab.operator()?.start()?;
-    expect(lab, "maintenance each --resume -- true", 0, &["are done"])?;
+    expect(lab, "maintenance each --resume --yes --no-reboot -- true", 0, &["are done"])?;
     ensure!(flagged(lab)? == ["osd.0"]);
 
     // The node boots while the server is down.
-    expect(lab, "maintenance begin n2 --noout", 0, &["noout is set on osd.1"])?;
+    expect(lab, "maintenance begin n2", 0, &["noout is set on osd.1"])?;
     lab.control_plane()?.stop_api_server()?;
     lab.host("n2")?.power_off()?;
     lab.host("n2")?.boot()?;
@@ -178,7 +178,7 @@ fn the_last_osd_does_not_start(lab: &Lab) -> Result<()> {
     let before = marked_out(lab)?;
     n3.sh("mv /var/lib/ceph/osd/ceph-2/keyring .")?;
     with_reboots(lab, Duration::ZERO, || {
-        let each = format!("maintenance each --nodes n3 --noout --timeout 100s {REBOOT}");
+        let each = format!("maintenance each --nodes n3 --timeout 100s {REBOOT}");
         expect(lab, &each, 1, &["Ceph's osd.2 is not up", "--resume"]).map(drop)
     })?;
     n3.sh(
@@ -196,7 +196,7 @@ fn ceph_hangs(lab: &Lab) -> Result<()> {
     }
     let agent = || lab.host("n2")?.sh("systemctl show --property=MainPID pvecm-agent");
     let before = agent()?;
-    expect(lab, "maintenance begin n2 --noout", 1, &["timed out after 20 s", "--ignore-ceph"])?;
+    expect(lab, "maintenance begin n2", 1, &["timed out after 20 s", "--ignore-ceph"])?;
     ensure!(agent()? == before && condition(lab, "Healthy")?.0 == "True");
     wait_for_flags(lab, &["osd.0"])?;
     wait_for(lab, "n2", "! pgrep --full 'ceph osd ok-to-sto[p]'")

@@ -12,7 +12,7 @@ use crate::ssh::workstation::{allow_login, install_plugin};
 use crate::support::{CLUSTER, apply, cluster_of, for_own_kernels, get, wait_for, wait_ready};
 
 pub const SOON: Duration = Duration::from_secs(180);
-pub const REBOOT: &str = "-- ssh root@{address} reboot";
+pub const REBOOT: &str = "--yes -- ssh root@{address} reboot";
 pub const DRAIN: &str = "--drain 'ssh root@{address} pvenode migrateall {target} --maxworkers 1'";
 
 /// Forms a cluster of these nodes. The workstation is `w1`.

@@ -93,7 +93,7 @@
 - name: begin-and-end-a-maintenance
   members: *three
   do:
-  - {press: BeginMaintenance, within: "[id='node/n2']", says: [Done, n2 may go down]}
+  - {press: BeginMaintenance, within: "[id='node/n2']", choose: ["[name=allow-shutdown]"], says: [Done, n2 may go down]}
   - {press: EndMaintenance, says: [Done, The maintenance of n2 has ended]}
 
 - name: declare-a-node-away

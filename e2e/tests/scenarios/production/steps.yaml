@@ -275,8 +275,10 @@
   short: true
   interrupts: [n3]
   do:
-  - {run: "maintenance each --dry-run -- ssh root@{address} reboot", says: ["n3 ssh root@10.49.0.3 reboot", "301"]}
-  - run: maintenance begin n3
+  - {run: "maintenance each --dry-run -- ssh root@{address} reboot", exit: 1, says: ["n3 ssh root@10.49.0.3 reboot", "301"]}
+  - {run: "maintenance each --yes -- ssh root@{address} reboot", exit: 1, says: [no command was run, n3 runs guest 301]}
+  - {run: maintenance begin n3, exit: 1, says: [n3 runs guest 301]}
+  - run: maintenance begin n3 --allow-shutdown
   - {on: [n3], sh: systemctl --no-block reboot}
   - {run: maintenance end, reboots: [n3]}
 
@@ -308,7 +310,7 @@
 - name: maintenance-each
   interrupts: [n1, n2, n3, n4]
   do:
-  - start: maintenance each -- ssh root@{address} reboot
+  - start: maintenance each --yes --allow-shutdown -- ssh root@{address} reboot
     reboots: [n2, n3, n4, n1]
   - {on: [desk], until: "kubectl get pvecluster -o yaml > now.yaml && ! grep -E 'pvecm.io/maintenance|^ *maintenance:' now.yaml"}
 

@@ -130,7 +130,7 @@ fn edits_are_undone_and_none_is_lost() -> Result<()> {
 
 /// Runs the manual's rolling reboot. A lab host that reboots stays off, so the test switches it on.
 fn reboot_each(lab: &Lab) -> Result<()> {
-    let command = "maintenance each --timeout 2m -- ssh root@{address} reboot";
+    let command = "maintenance each --yes --timeout 2m -- ssh root@{address} reboot";
     std::thread::scope(|scope| {
         let each = scope.spawn(|| expect(lab, command, 0, &["all nodes are done"]));
         for name in HOSTS {

@@ -79,7 +79,7 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Approve the change that `plan` or `history` showed", "approve prod-7"),
     ("Approve the change that is waiting now", "approve prod"),
     ("Ask before you reboot a node", "maintenance begin pve1"),
-    ("Let HA move its guests first", "maintenance begin pve1 --ha"),
+    ("Accept that its guests are shut down", "maintenance begin pve1 --allow-shutdown"),
     ("Wait until the node is healthy again", "maintenance end"),
     ("Go on although a guest is not back", "maintenance end --without 100"),
     (
@@ -87,7 +87,7 @@ const EXAMPLES: &[(&str, &str)] = &[
         "maintenance each --drain './move {} {target}' -- ssh {} reboot",
     ),
     (
-        "Upgrade and reboot all nodes",
+        "Upgrade and reboot all nodes, if only guests of HA run",
         "maintenance each -- ssh root@{address} \"apt -y full-upgrade && reboot\"",
     ),
     ("Keep changes from starting", "pause prod"),
@@ -158,7 +158,8 @@ const RARE_FLAGS: &[&str] = &[
     "ignore-ceph",
     "in",
     "known",
-    "noout",
+    "no-ha",
+    "no-noout",
     "package",
     "partition",
     "renew",

@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 
 use crate::output::command_line::quoted;
 
-const FIELDS: [&str; 11] = [
+const FIELDS: [&str; 10] = [
+    "allow-shutdown",
     "at",
     "because",
     "code",
-    "ha",
     "interface",
     "network",
     "node",
-    "noout",
     "offer",
     "shared",
     "without",
@@ -197,8 +196,8 @@ impl Action {
                 vec![value("node"), flag("because").filter(|_| self.kind == Kind::Away)]
             }
             Kind::BeginMaintenance => {
-                let switch = |name| value(name).map(|_| format!("--{name}"));
-                vec![value("node"), in_cluster, switch("ha"), switch("noout")]
+                let shutdown = value("allow-shutdown").map(|_| "--allow-shutdown".to_owned());
+                vec![value("node"), in_cluster, shutdown]
             }
             Kind::AddLink => vec![value("network"), in_cluster, flag("interface")],
             Kind::EndMaintenance => vec![in_cluster, flag("without")],
@@ -236,7 +235,7 @@ mod tests {
     fn every_button_has_an_address_and_a_command_that_parses() {
         for kind in Kind::ALL {
             let values =
-                ["2026-01-01T00:00:00Z", "off", "SingleLink", "on", "eno2", "10.1.0.0/24", "n1"];
+                ["on", "2026-01-01T00:00:00Z", "off", "SingleLink", "eno2", "10.1.0.0/24", "n1"];
             let mut action = Action::from(kind);
             for (field, value) in FIELDS.into_iter().zip(values) {
                 action = action.with(field, value);

@@ -8,7 +8,7 @@ use pvecm_crds::host::AbsenceKind;
 use super::action::{Action, Kind};
 use super::guest_history;
 use crate::commands::host::absence::{self, Statement};
-use crate::commands::maintenance::{Flags, Gate};
+use crate::commands::maintenance::{Flags, Gate, Options};
 use crate::commands::repair;
 use crate::commands::spec::links::{self, NetworkArg};
 use crate::commands::spec::nodes::host_of;
@@ -38,8 +38,7 @@ pub enum Task {
     },
     BeginMaintenance {
         node: String,
-        moves_ha_guests: bool,
-        sets_noout: bool,
+        options: Options,
     },
     /// With the guests and Ceph daemons that are not waited for.
     EndMaintenance(Vec<String>),
@@ -79,8 +78,7 @@ impl Task {
             Kind::Back => Self::Declare { node: required("node")?, statement: None },
             Kind::BeginMaintenance => Self::BeginMaintenance {
                 node: required("node")?,
-                moves_ha_guests: optional("ha").is_some(),
-                sets_noout: optional("noout").is_some(),
+                options: Options::with_shutdown(optional("allow-shutdown").is_some()),
             },
             Kind::EndMaintenance => {
                 let without = action.field("without").unwrap_or_default();
@@ -130,9 +128,9 @@ impl Task {
                 let now = jiff::Timestamp::now();
                 absence::set(&editor.client, &editor.namespace, &host, statement, now).await?;
             }
-            Self::BeginMaintenance { node, moves_ha_guests, sets_noout } => {
-                let gate = Gate { sets_noout, ..gate(editor)? };
-                Box::pin(gate.begin_at_once(&node, moves_ha_guests)).await?;
+            Self::BeginMaintenance { node, options } => {
+                let gate = Gate { options, ..gate(editor)? };
+                Box::pin(gate.begin_at_once(&node)).await?;
             }
             Self::EndMaintenance(without) => Box::pin(gate(editor)?.end_current(&without)).await?,
         }

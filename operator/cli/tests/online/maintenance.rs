@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use pvecm_crds::maintenance::{NODE_ANNOTATION, NOOUT_ANNOTATION};
+use pvecm_crds::maintenance::{HA_ANNOTATION, NODE_ANNOTATION, NOOUT_ANNOTATION};
 use serde_json::{Value, json};
 
 use crate::plugin::{Output, Plugin};
@@ -14,15 +14,20 @@ const CLUSTER: usize = 0;
 const N1: usize = 2;
 /// The number of requests that a shutdown outlasts.
 const SHUTDOWN_REQUESTS: u32 = 8;
+/// More requests than a turn makes until its command has ended.
+const REQUESTS_TO_REBOOT: u32 = 30;
 
 /// The behaviour of n1 after its command.
 #[derive(Clone, Copy, PartialEq)]
 enum Node {
     StaysUp,
-    StaysUpWithOsd,
+    /// Like the next one, it runs guest 100 under HA, and guest 101.
+    StaysUpWithGuests,
     StaysUpWithDisarmedHa,
     StaysUpUnhealthy,
     Reboots,
+    /// It reboots only after its command has returned, and some requests later.
+    RebootsLater,
 }
 
 /// A stand-in for the operator and the agent. It grants each request at once.
@@ -30,6 +35,7 @@ struct Operator {
     objects: Vec<Value>,
     node: Node,
     requests_since_return: u32,
+    requests_since_grant: u32,
 }
 
 impl Operator {
@@ -52,13 +58,20 @@ impl Operator {
 
     fn next_state(&mut self) -> Option<&'static str> {
         if self.is_requested() {
+            self.requests_since_grant += 1;
+            if self.node == Node::RebootsLater && self.requests_since_grant > REQUESTS_TO_REBOOT {
+                self.objects[N1]["status"]["bootId"] = json!("second");
+            }
             return Some("Granted");
         }
         self.objects[CLUSTER]["status"]["maintenance"].as_object()?;
         self.requests_since_return += 1;
         let host = &mut self.objects[N1]["status"];
         let answer = match self.node {
-            Node::StaysUp | Node::StaysUpWithOsd | Node::StaysUpWithDisarmedHa => None,
+            Node::StaysUp
+            | Node::StaysUpWithGuests
+            | Node::StaysUpWithDisarmedHa
+            | Node::RebootsLater => None,
             Node::StaysUpUnhealthy => Some(json!({"task": "Return"})),
             Node::Reboots if self.requests_since_return < SHUTDOWN_REQUESTS => {
                 Some(json!({"task": "Return", "obstacle": "n1 is starting or shutting down"}))
@@ -73,9 +86,9 @@ impl Operator {
     }
 }
 
-/// Runs `maintenance each` with this script as ssh. Also returns whether n1 keeps the permission.
+/// Runs `maintenance each --yes` with this script as ssh. Also returns whether n1 keeps the permission.
 fn each(node: Node, ssh: &str, arguments: &str) -> (Output, bool) {
-    each_by(Plugin::run, node, ssh, arguments)
+    each_by(Plugin::run, node, ssh, &format!("--yes {arguments}"))
 }
 
 fn each_by(
@@ -99,16 +112,21 @@ fn each_with(
     objects[CLUSTER]["metadata"]["annotations"] = json!({});
     objects[N1]["status"]["bootId"] = json!("first");
     objects[N1]["status"]["nameAddresses"] = json!(["127.0.1.1", "10.1.0.1"]);
-    objects[N1]["status"]["health"] = json!({"runningGuests": [100, 101],
-        "guestTable": {"nodes": [{"name": "n1", "guests": [100, 101], "startedByHa": [100],
-            "needs": [{"kind": "LocalDisk", "name": "thin", "guests": [101]}]}]}});
-    if node == Node::StaysUpWithOsd {
-        objects[N1]["status"]["references"] = json!([{"kind": "CephService", "name": "osd.0"}]);
+    for host in &mut objects[N1..] {
+        host["status"]["health"] = json!({"runningGuests": []});
+    }
+    if matches!(node, Node::StaysUpWithGuests | Node::StaysUpWithDisarmedHa) {
+        objects[N1]["status"]["ha"] = json!({"state": "Active", "canDisarm": true});
+        objects[N1]["status"]["health"] = json!({"runningGuests": [100, 101],
+            "guestTable": {"nodes": [{"name": "n1", "guests": [100, 101], "startedByHa": [100],
+                "needs": [{"kind": "LocalDisk", "name": "thin", "guests": [101]}]}]}});
+        objects[N1 + 1]["status"]["health"] = json!({});
     }
     if node == Node::StaysUpWithDisarmedHa {
         objects[N1]["status"]["ha"] = json!({"state": "Disarmed", "canDisarm": true});
     }
-    let operator = Arc::new(Mutex::new(Operator { objects, node, requests_since_return: 0 }));
+    let operator = Operator { objects, node, requests_since_return: 0, requests_since_grant: 0 };
+    let operator = Arc::new(Mutex::new(operator));
     let shared = Arc::clone(&operator);
     let server = Server::start(move |request| shared.lock().unwrap().answer(request));
     let plugin = Plugin::new(&server.url());
@@ -150,8 +168,11 @@ fn a_command_that_fails_keeps_the_permission_and_says_how_to_end_it() {
 
 #[test]
 fn the_address_is_the_one_that_the_name_resolves_to_on_the_node() {
-    let (output, _) =
-        each(Node::StaysUp, "echo got $*", "--nodes n1 -- ssh root@{address} {} ${address}");
+    let (output, _) = each(
+        Node::StaysUp,
+        "echo got $*",
+        "--nodes n1 --no-reboot -- ssh root@{address} {} ${address}",
+    );
     assert!(output.success().contains("got root@10.1.0.1 n1 ${address}\n"));
 }
 
@@ -164,44 +185,75 @@ fn nothing_runs_if_the_address_of_a_later_node_is_unknown() {
 
 #[test]
 fn a_dry_run_shows_each_command_and_the_running_guests() {
-    let (output, is_held) = each(Node::StaysUp, "exit 1", "--dry-run -- ssh root@{} reboot");
+    let arguments = "--dry-run --allow-shutdown -- ssh root@{} reboot";
+    let (output, is_held) = each(Node::StaysUpWithGuests, "exit 1", arguments);
     assert_eq!((output.code, is_held), (Some(0), false), "{output:?}");
     let rows = "n1 ssh root@n1 reboot 100, 101 n2 ssh root@n2 reboot unknown";
     assert!(output.words().contains(rows), "{output:?}");
-    let effects = "n1: a reboot shuts down guests 100, 101 n1: guest 101 would stay off";
+    let effects = "n1: a reboot shuts down guest 101 n1: guest 101 would stay off";
     assert!(output.words().contains(effects), "{output:?}");
     assert!(output.words().contains("n2: it is unknown which guests"), "{output:?}");
 }
 
 #[test]
-fn the_plan_names_the_guests_that_a_disarmed_ha_would_not_start() {
-    let plan = |node| each(node, "exit 1", "--dry-run -- ssh {} reboot").0.words();
-    let warning = "n1: HA is disarmed, so it neither moves nor starts guest 100";
-    let disarmed = plan(Node::StaysUpWithDisarmedHa);
-    assert!(disarmed.contains(warning), "{disarmed}");
-    assert!(!plan(Node::StaysUp).contains("disarmed"));
+fn no_command_runs_while_a_reboot_would_shut_a_guest_down() {
+    let (output, is_held) =
+        each(Node::StaysUpWithGuests, "echo rebooted", "--nodes n1,n3,n2 -- ssh {} reboot");
+    assert!(!output.stdout.contains("rebooted"), "{output:?}");
+    assert_eq!((output.code, is_held), (Some(1), false), "{output:?}");
+    for phrase in ["n1 runs guest 101,", "n2 does not report its guests", "--allow-shutdown"] {
+        assert!(output.stderr.contains(phrase), "{output:?}");
+    }
+}
+
+#[test]
+fn no_option_lets_a_reboot_kill_the_guests_of_a_disarmed_ha() {
+    for flags in ["", "--allow-shutdown", "--drain true"] {
+        let arguments = format!("--nodes n1 {flags} -- ssh {{}} reboot");
+        let (output, is_held) = each(Node::StaysUpWithDisarmedHa, "echo rebooted", &arguments);
+        assert_eq!((output.code, is_held), (Some(1), false), "{output:?}");
+        assert!(output.stderr.contains("would kill guest 100"), "{output:?}");
+    }
+}
+
+#[test]
+fn a_node_keeps_the_permission_until_it_has_rebooted() {
+    let arguments = "--nodes n1 --timeout 2s -- ssh {} reboot-later";
+    let (output, is_held) = each(Node::StaysUp, "", arguments);
+    assert!(is_held && output.stderr.contains("n1 has not rebooted"), "{output:?}");
+    assert!(output.stderr.contains("--no-reboot"), "{output:?}");
+    let (output, is_held) = each(Node::RebootsLater, "", "--nodes n1 -- ssh {} reboot-later");
+    assert!(!is_held && output.success().contains("all nodes are done"));
+}
+
+#[test]
+fn without_a_terminal_nothing_runs_unless_yes_is_given() {
+    let (output, is_held) =
+        each_by(Plugin::run, Node::StaysUp, "echo rebooted", "--nodes n1 -- ssh {} reboot");
+    assert!(!is_held && output.stderr.contains("pass --yes"), "{output:?}");
+    assert!(!output.stdout.contains("rebooted"), "{output:?}");
 }
 
 #[test]
 fn the_plan_of_a_drain_names_the_guests_that_may_not_leave() {
-    let advises = |flags: &str| {
+    let plan = |flags: &str| {
         let arguments = format!("--dry-run {flags} --drain true -- ssh {{}} reboot");
-        each(Node::StaysUp, "exit 1", &arguments).0.words().contains("undo the drain of guest 100")
+        each(Node::StaysUpWithGuests, "exit 1", &arguments).0.words()
     };
-    assert!(advises("") && !advises("--ha"));
-    let (output, _) = each(Node::StaysUp, "exit 1", "--dry-run --drain true -- ssh {} reboot");
+    let undoes = "undo the drain of guest 100";
+    assert!(plan("--no-ha").contains(undoes) && !plan("").contains(undoes));
     let local = "the drain may leave guest 101, because a disk is on the local storage thin";
-    assert!(output.words().contains(local), "{output:?}");
+    assert!(plan("").contains(local), "{}", plan(""));
 }
 
 #[test]
 fn a_terminal_is_asked_before_the_first_node() {
     let declines = |plugin: &Plugin, line: &str| plugin.run_in_terminal(line, "n");
     let agrees = |plugin: &Plugin, line: &str| plugin.run_in_terminal(line, "y");
-    let command = "--nodes n1 -- ssh root@{address} reboot";
+    let command = "--nodes n1 --no-reboot -- ssh root@{address} reboot";
     let (output, is_held) = each_by(declines, Node::StaysUp, "echo rebooted", command);
     assert_eq!((output.code, is_held), (Some(1), false), "{output:?}");
-    assert!(output.words().contains("ssh root@10.1.0.1 reboot 100, 101"), "{output:?}");
+    assert!(output.words().contains("ssh root@10.1.0.1 reboot"), "{output:?}");
     assert!(!output.stdout.contains("rebooted"), "{output:?}");
     assert!(
         each_by(agrees, Node::StaysUp, "echo rebooted", command).0.success().contains("rebooted")
@@ -215,7 +267,7 @@ fn a_terminal_is_asked_before_the_first_node() {
 fn a_drain_that_fails_or_leaves_a_guest_keeps_the_command_from_running() {
     for (ssh, why) in [("exit 3", "drain command has failed"), ("", "still runs guest 101")] {
         let arguments = "--nodes n1 --timeout 1s --drain ssh -- /bin/echo rebooted";
-        let (output, is_held) = each(Node::StaysUp, ssh, arguments);
+        let (output, is_held) = each(Node::StaysUpWithGuests, ssh, arguments);
         assert!(is_held && output.stderr.contains(why), "{output:?}");
         assert!(output.code == Some(1) && !output.stdout.contains("rebooted"), "{output:?}");
     }
@@ -228,25 +280,21 @@ fn a_stopped_run_is_resumed_with_its_own_command_line_and_no_further_step() {
         plugin.install("ssh", "echo rebooted");
         plugin.run(&line.replace("each", &format!("each {flags}")))
     }
-    let arguments = "--nodes n1 -- ssh {} reboot";
+    let arguments = "--yes --nodes n1 --no-reboot -- ssh {} reboot";
     let same = |plugin: &Plugin, line: &str| resume(plugin, line, "--resume");
     let (output, is_held) = each_by(same, Node::StaysUp, "exit 1", arguments);
     assert!(!is_held && output.success().contains("rebooted"));
-    let with_ha = |plugin: &Plugin, line: &str| resume(plugin, line, "--resume --ha");
-    let (output, is_held) = each_by(with_ha, Node::StaysUp, "exit 1", arguments);
-    assert!(is_held && output.stderr.contains("has begun without --ha"), "{output:?}");
 }
 
 #[test]
-fn noout_is_requested_only_after_its_own_question_or_with_its_flag() {
-    let requests = |run: fn(&Plugin, &str) -> Output, flags: &str| {
-        let arguments = format!("--nodes n1 {flags} -- ssh {{}} reboot");
-        let (output, annotations) = each_with(run, Node::StaysUpWithOsd, "exit 1", &arguments);
+fn only_an_option_switches_the_maintenance_mode_or_noout_off() {
+    let requested = |flags: &str| {
+        let arguments = format!("--yes --nodes n1 {flags} -- ssh {{}} reboot");
+        let (output, annotations) = each_with(Plugin::run, Node::StaysUp, "exit 1", &arguments);
         assert_eq!(annotations[NODE_ANNOTATION], "n1", "{output:?}");
-        annotations[NOOUT_ANNOTATION] == "true"
+        json!([annotations[HA_ANNOTATION], annotations[NOOUT_ANNOTATION]])
     };
-    assert!(requests(|plugin, line| plugin.run_in_terminal(line, "y\ny"), ""));
-    assert!(!requests(|plugin, line| plugin.run_in_terminal(line, "n\ny"), ""));
-    assert!(!requests(|plugin, line| plugin.run_in_terminal(line, "y"), "--yes"));
-    assert!(!requests(Plugin::run, "") && requests(Plugin::run, "--noout"));
+    assert_eq!(requested(""), json!([null, null]));
+    assert_eq!(requested("--ha --noout"), json!([null, null]));
+    assert_eq!(requested("--no-ha --no-noout"), json!(["false", "false"]));
 }

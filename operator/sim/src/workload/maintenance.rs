@@ -1,7 +1,7 @@
 //! The maintenance of a node, in a cluster that matches its spec. The administrator asks at the wrong
 //! moments too, and powers a node off as soon as that is permitted.
 
-use pvecm_crds::maintenance::NODE_ANNOTATION;
+use pvecm_crds::maintenance::{ALLOW_SHUTDOWN_ANNOTATION, HA_ANNOTATION, NODE_ANNOTATION};
 use serde_json::json;
 
 use crate::model::api::{Kind, Write};
@@ -109,7 +109,12 @@ impl World {
     fn request_maintenance(&mut self, node: Option<usize>) {
         let mut body = json!({"metadata": {"annotations": {}}});
         if let Some(at) = node {
-            body["metadata"]["annotations"][NODE_ANNOTATION] = json!(self.hosts[at].name);
+            // The model of HA has no maintenance mode.
+            body["metadata"]["annotations"] = json!({
+                NODE_ANNOTATION: self.hosts[at].name,
+                ALLOW_SHUTDOWN_ANNOTATION: "true",
+                HA_ANNOTATION: "false",
+            });
         }
         let key = (Kind::Cluster, CLUSTER);
         if self.api.apply(Write { key, manager: "maintenance", status: false, body }).is_err() {

@@ -89,7 +89,9 @@ fn remedy(running: &BTreeSet<u32>, of_ha: &BTreeSet<u32>) -> String {
     }
     if !of_ha.is_empty() {
         let guests = named_guests(of_ha);
-        parts.push(format!("HA keeps {guests} there, so end the maintenance, and go on with --ha"));
+        parts.push(format!(
+            "HA keeps {guests} there, so end the maintenance, and go on without --no-ha"
+        ));
     }
     parts.join("; ")
 }
@@ -109,7 +111,7 @@ mod tests {
         assert_eq!(
             remedy(&[100, 101].into(), &[101].into()),
             "it still runs guest 100, which you have to migrate or shut down; HA keeps guest 101 \
-             there, so end the maintenance, and go on with --ha"
+             there, so end the maintenance, and go on without --no-ha"
         );
     }
 }

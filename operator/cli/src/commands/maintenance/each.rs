@@ -1,16 +1,16 @@
 //! `kubectl pvecm maintenance each`: runs the administrator's command for one node after the other.
 
-use std::io::{IsTerminal as _, stdin, stdout};
-
 use anyhow::Context as _;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
+use pvecm_core::rollout::maintenance::harm::Harm;
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::MaintenanceState;
 use serde_json::json;
 
 use super::guests::{self, Leaving};
 use super::node_command::{NodeCommand, Placeholders};
+use super::options::Options;
 use super::own_node;
 use super::permission::{Flags, Gate};
 use super::run_state::{self, REMAINING};
@@ -23,7 +23,6 @@ use crate::output::render::affected::guests_on;
 use crate::output::{self, Text, Tone, interruption};
 use crate::source::live::{self, ClusterSnapshot};
 
-const NOOUT_QUESTION: &str = "Set Ceph's flag noout on each node's OSDs until they are back?";
 /// At the end of the line, the option would become a word of the administrator's command.
 const RESUME: &str = "repeat the command with --resume after `each`";
 
@@ -34,18 +33,14 @@ pub struct Args {
     /// These nodes, in this order. The node that this command runs on is always last [default: all].
     #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
     nodes: Vec<String>,
-    /// Put each node into the maintenance mode of HA, and wait until HA has moved its guests.
-    #[arg(long)]
-    ha: bool,
     /// Run this command first, and stop if a guest still runs on the node. `{target}` stands for another node.
-    #[arg(long, value_name = "COMMAND", value_parser = words)]
+    #[arg(long, value_name = "COMMAND", value_parser = words, conflicts_with = "allow_shutdown")]
     drain: Option<Words>,
-    /// Keep Ceph from moving data: set `noout` on each node's OSDs until they are back. A terminal is asked.
+    /// The command does not reboot its node, so do not wait for that.
     #[arg(long)]
-    noout: bool,
-    /// Go on although Ceph cannot do without a node.
-    #[arg(long)]
-    ignore_ceph: bool,
+    no_reboot: bool,
+    #[command(flatten)]
+    options: Options,
     /// Go on with a run that was interrupted, from the first node whose command has not succeeded.
     #[arg(long)]
     resume: bool,
@@ -55,7 +50,7 @@ pub struct Args {
     /// Show each node's commands and what happens to its guests, and run nothing.
     #[arg(long)]
     dry_run: bool,
-    /// Do not show that plan and ask. Without a terminal, the command never does.
+    /// Do not show that plan, and do not ask.
     #[arg(short, long)]
     yes: bool,
     #[command(flatten)]
@@ -80,39 +75,52 @@ fn words(line: &str) -> anyhow::Result<Words> {
 }
 
 impl Args {
-    const fn leaving(&self) -> Leaving {
-        match (&self.drain, self.ha) {
-            (Some(_), true) => Leaving::ByBoth,
-            (Some(_), false) => Leaving::ByDrain,
-            (None, true) => Leaving::ByHa,
-            (None, false) => Leaving::Never,
-        }
+    fn leaving(&self, snapshot: &ClusterSnapshot) -> Leaving {
+        Leaving::new(snapshot, self.options, self.drain.is_some())
     }
 }
 
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<()> {
-    let mut gate = Gate::open(connection, &args.flags).await?;
-    gate.ignores_ceph = args.ignore_ceph;
+    let mut gate = Gate { options: args.options, ..Gate::open(connection, &args.flags).await? };
+    // A drain needs the permission while guests still run. Its turn then checks that none is left.
+    gate.options.allow_shutdown |= args.drain.is_some();
     let snapshot = gate.snapshot().await?;
     let mut nodes = nodes_in_order(args, &snapshot)?;
     require_no_other_run(args, &snapshot.cluster)?;
     let is_server_here = node_server::local_port(&connection.config()?).is_some();
     let own = own_node::name(&snapshot).filter(|_| is_server_here);
     nodes.sort_by_key(|node| own.as_ref() == Some(node));
-    let has_osds = nodes.iter().any(|node| guests::has_osds(&snapshot, node));
-    // A script of an earlier release has no --yes, and a question in its log would block it unseen.
-    let asks = !args.yes && stdin().is_terminal() && stdout().is_terminal();
     let turns = prepare(args, &snapshot, &nodes, own.as_deref())?;
-    if args.dry_run || asks {
-        output::show(&plan(args, &snapshot, &turns, has_osds))?;
+    if args.dry_run || !args.yes {
+        output::show(&plan(args, &snapshot, &turns))?;
     }
+    require_no_harm(&snapshot, &nodes, gate.options)?;
     if args.dry_run {
         return Ok(());
     }
-    gate.sets_noout =
-        args.noout || asks && has_osds && user::confirm(NOOUT_QUESTION)? == Some(true);
-    user::require_consent(!asks, "Run these commands?")?;
-    take_turns(args, &gate, &turns).await
+    user::require_consent(args.yes, "Run these commands?")?;
+    Box::pin(take_turns(args, &gate, &turns)).await
+}
+
+/// Checks all nodes, so that a run does not stop halfway for a guest.
+fn require_no_harm(
+    snapshot: &ClusterSnapshot,
+    nodes: &[String],
+    options: Options,
+) -> anyhow::Result<()> {
+    let harms: Vec<_> =
+        nodes.iter().filter_map(|node| guests::harm(snapshot, node, options)).collect();
+    if let Some(kill) = harms.iter().find(|harm| matches!(harm, Harm::Kill(..))) {
+        refuse!("no command was run: {kill}");
+    }
+    if !harms.is_empty() {
+        let harms: Vec<_> = harms.iter().map(Harm::to_string).collect();
+        refuse!(
+            "no command was run: {}. To move the guests, pass --drain. To shut them down, pass --allow-shutdown",
+            harms.join("; ")
+        );
+    }
+    Ok(())
 }
 
 /// Fills in the commands of all nodes, so that none runs if a later one lacks a value.
@@ -141,7 +149,15 @@ fn prepare<'a>(
             None => None,
         };
         let command = NodeCommand::new(&args.command, values, is_member)?;
-        turns.push(Turn { node, host, drain, command, is_own: own == Some(node) });
+        turns.push(Turn {
+            node,
+            host,
+            drain,
+            command,
+            is_own: own == Some(node),
+            must_be_empty: !args.options.allow_shutdown,
+            must_reboot: !args.no_reboot,
+        });
     }
     Ok(turns)
 }
@@ -156,7 +172,7 @@ fn target<'a>(node: &str, run: &'a [String], online: &[&'a str]) -> Option<&'a s
     order.get(at.checked_sub(1).unwrap_or(1)).copied()
 }
 
-fn plan(args: &Args, snapshot: &ClusterSnapshot, turns: &[Turn<'_>], has_osds: bool) -> Text {
+fn plan(args: &Args, snapshot: &ClusterSnapshot, turns: &[Turn<'_>]) -> Text {
     let running = snapshot.running_guests();
     let mut rows = Vec::new();
     for turn in turns {
@@ -170,24 +186,18 @@ fn plan(args: &Args, snapshot: &ClusterSnapshot, turns: &[Turn<'_>], has_osds: b
     text.verdict(snapshot.cluster.name_any(), Tone::Progress, order);
     text.table(["NODE", "COMMAND", "RUNNING GUESTS"], &rows);
     for turn in turns {
-        for effect in guests::effects(snapshot, turn.node, args.leaving()) {
+        for effect in guests::effects(snapshot, turn.node, args.leaving(snapshot)) {
             text.line(effect);
         }
     }
-    text.line(match args.leaving() {
-        Leaving::ByDrain | Leaving::ByBoth => {
-            "The second command of a node runs only if no guest is left there."
-        }
-        Leaving::ByHa => "HA first moves its own guests away. To move the others, pass --drain.",
-        Leaving::Never => {
-            "A reboot shuts down the node's guests. To move them first, pass --drain."
-        }
-    });
-    if has_osds {
-        text.line(if args.noout {
-            "Each node's OSDs get Ceph's flag noout until they are back."
+    if args.drain.is_some() {
+        text.line("The second command of a node runs only if no guest is left there.");
+    }
+    if turns.iter().any(|turn| guests::has_osds(snapshot, turn.node)) {
+        text.line(if args.options.no_noout {
+            "Ceph moves the data of a node that is down for ten minutes."
         } else {
-            "Without --noout, Ceph moves the data of a node that is down for ten minutes."
+            "Each node's OSDs get Ceph's flag noout until they are back."
         });
     }
     text
@@ -233,16 +243,17 @@ async fn take_turns(args: &Args, gate: &Gate, turns: &[Turn<'_>]) -> anyhow::Res
         gate.end_command()
     ));
     match held {
-        Some(node) if kept.is_some() => gate.keep(node, args.ha).await.or_else(stops)?,
+        Some(node) if kept.is_some() => gate.keep(node).await.or_else(stops)?,
         Some(node) => gate.end(node).await.or_else(stops)?,
         None => {}
     }
     for (at, turn) in turns.iter().enumerate() {
         // The earlier turns may have moved guests here, and a script has seen no plan.
-        let effects = guests::effects(&gate.snapshot().await?, turn.node, args.leaving());
+        let snapshot = gate.snapshot().await?;
+        let effects = guests::effects(&snapshot, turn.node, args.leaving(&snapshot));
         effects.into_iter().try_for_each(output::say)?;
         let has_permission = at == 0 && kept.is_some();
-        turn.take(gate, has_permission, args.ha, &nodes[at + 1..]).await.or_else(stops)?;
+        turn.take(gate, has_permission, &nodes[at + 1..]).await.or_else(stops)?;
     }
     if turns.iter().any(|turn| turn.is_own) {
         own_node::forget()?;

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pvecm_core::pve::ha::HaState;
 use pvecm_core::pve::references::ReferenceKind;
+use pvecm_core::rollout::maintenance::harm::{Harm, Reboot, is_ha_active};
 use pvecm_core::rollout::maintenance::outlook::Outlook;
 use pvecm_core::situation::guest_table::named_guests;
 
+use super::options::Options;
 use crate::source::live::{self, ClusterSnapshot};
 
 /// How a node's guests leave it before the reboot.
@@ -20,6 +21,32 @@ pub enum Leaving {
     ByDrain,
     /// HA moves its own, and the command the others.
     ByBoth,
+}
+
+impl Leaving {
+    pub fn new(snapshot: &ClusterSnapshot, options: Options, is_drained: bool) -> Self {
+        match (is_drained, moves_ha_guests(snapshot, options)) {
+            (true, true) => Self::ByBoth,
+            (true, false) => Self::ByDrain,
+            (false, true) => Self::ByHa,
+            (false, false) => Self::Never,
+        }
+    }
+}
+
+fn moves_ha_guests(snapshot: &ClusterSnapshot, options: Options) -> bool {
+    !options.no_ha && is_ha_active(&snapshot.observed())
+}
+
+/// The harm to its guests for which the operator would refuse a node.
+pub fn harm<'a>(snapshot: &ClusterSnapshot, node: &'a str, options: Options) -> Option<Harm<'a>> {
+    let running = running_on(snapshot, node);
+    let reboot = Reboot {
+        running: running.as_ref(),
+        moves_ha_guests: moves_ha_guests(snapshot, options),
+        allows_shutdown: options.allow_shutdown,
+    };
+    reboot.harm(node, &snapshot.guest_table(), &snapshot.observed())
 }
 
 /// The members that are online, in the order of the status.
@@ -92,25 +119,12 @@ pub fn effects(snapshot: &ClusterSnapshot, node: &str, leaving: Leaving) -> Vec<
             "{guests} would stay off{condition}, because neither onboot nor HA starts {them}"
         ));
     }
-    if !of_ha.is_empty() && is_ha_disarmed(snapshot) {
-        lines.push(format!(
-            "HA is disarmed, so it neither moves nor starts {}; to arm it, run \
-             `ha-manager crm-command arm-ha`",
-            named_guests(&of_ha)
-        ));
-    }
     if leaving == Leaving::ByDrain && !movable.is_empty() {
         let guests = named_guests(&movable);
-        lines.push(format!(
-            "a rule of HA may undo the drain of {guests}; to prevent that, pass --ha"
-        ));
+        lines.push(format!("without its maintenance mode, HA may undo the drain of {guests}"));
     }
     lines.extend(unmovable.into_iter().map(|guests| guests.message));
     lines.into_iter().map(|line| format!("{node}: {line}")).collect()
-}
-
-fn is_ha_disarmed(snapshot: &ClusterSnapshot) -> bool {
-    snapshot.observed().current().any(|(_, host)| host.ha == HaState::Disarmed)
 }
 
 /// Names the running guests outside HA that no other node can start as they are.

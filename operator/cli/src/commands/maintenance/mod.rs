@@ -4,11 +4,13 @@ mod drain;
 mod each;
 pub mod guests;
 mod node_command;
+mod options;
 mod own_node;
 mod permission;
 mod run_state;
 mod turn;
 
+pub use self::options::Options;
 pub use self::permission::{Flags, Gate};
 use crate::connection::Connection;
 use crate::exit::Verdict;
@@ -19,19 +21,12 @@ pub enum Command {
     /// Ask whether a node may go down, and keep the other nodes and all changes from doing so.
     ///
     /// It may if the cluster keeps quorum, the other nodes are healthy, HA has a master, Ceph agrees,
-    /// and no change is open. Otherwise the exit code is 1. No guest is stopped.
+    /// no change is open, and only guests of HA run on it. HA moves those away. Otherwise the exit code is 1.
     Begin {
         /// The node.
         node: String,
-        /// Put the node into the maintenance mode of HA, and wait until HA has moved its guests.
-        #[arg(long)]
-        ha: bool,
-        /// Keep Ceph from moving data: set `noout` on the node's OSDs until they are back.
-        #[arg(long)]
-        noout: bool,
-        /// Go on although Ceph cannot do without the node.
-        #[arg(long)]
-        ignore_ceph: bool,
+        #[command(flatten)]
+        options: Options,
         #[command(flatten)]
         flags: Flags,
     },
@@ -45,8 +40,8 @@ pub enum Command {
     },
     /// Run a command for one node after the other, each with the permission to go down.
     ///
-    /// Waits until each node, the guests and Ceph's daemons are back, and stops if one is not or a
-    /// command fails. Exit code 255, which ssh gives when its host reboots, counts as success if the node boots.
+    /// Waits until each node has rebooted, and the guests and Ceph's daemons are back. Stops if one is not
+    /// or a command fails. Exit code 255, which ssh gives when its host reboots, counts as success if the node boots.
     Each(each::Args),
     /// End a run of `each` that has rebooted this node. For the server's unit.
     #[command(hide = true)]
@@ -56,13 +51,9 @@ pub enum Command {
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         match self {
-            Self::Begin { node, ha, noout, ignore_ceph, flags } => {
-                let gate = Gate {
-                    ignores_ceph: ignore_ceph,
-                    sets_noout: noout,
-                    ..Gate::open(connection, &flags).await?
-                };
-                Box::pin(gate.begin_at_once(&node, ha)).await?;
+            Self::Begin { node, options, flags } => {
+                let gate = Gate { options, ..Gate::open(connection, &flags).await? };
+                Box::pin(gate.begin_at_once(&node)).await?;
             }
             Self::End { without, flags } => {
                 Gate::open(connection, &flags).await?.end_current(&without).await?;

@@ -7,15 +7,14 @@ use anyhow::Context as _;
 use kube::api::Patch;
 use kube::{Api, ResourceExt as _};
 use pvecm_core::rollout::maintenance::comeback::CEPH;
+use pvecm_core::rollout::maintenance::harm::Harm;
 use pvecm_crds::PveCluster;
-use pvecm_crds::maintenance::{
-    HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance, MaintenanceState, NODE_ANNOTATION,
-    NOOUT_ANNOTATION, WITHOUT_ANNOTATION,
-};
+use pvecm_crds::maintenance::{Maintenance, MaintenanceState, WITHOUT_ANNOTATION};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::guests::{self, Leaving, comma_list};
+use super::options::Options;
 use crate::commands::spec::nodes::host_of;
 use crate::connection::field_owner::own_patch;
 use crate::connection::{Connection, completion};
@@ -42,10 +41,7 @@ pub struct Flags {
 pub struct Gate {
     pub editor: Editor,
     pub timeout: Duration,
-    /// An objection of Ceph does not count.
-    pub ignores_ceph: bool,
-    /// The node's OSDs get Ceph's flag `noout`.
-    pub sets_noout: bool,
+    pub options: Options,
 }
 
 impl Gate {
@@ -56,8 +52,8 @@ impl Gate {
         Ok(Self::new(editor, flags))
     }
 
-    pub const fn new(editor: Editor, flags: &Flags) -> Self {
-        Self { editor, timeout: flags.timeout, ignores_ceph: false, sets_noout: false }
+    pub fn new(editor: Editor, flags: &Flags) -> Self {
+        Self { editor, timeout: flags.timeout, options: Options::default() }
     }
 
     /// Repeats a request while the API server is down. It may run on the node, or in one of its guests.
@@ -105,27 +101,24 @@ impl Gate {
     }
 
     /// Gets the permission, or ends the command at the first refusal.
-    pub async fn begin_at_once(&self, node: &str, moves_ha_guests: bool) -> anyhow::Result<()> {
+    pub async fn begin_at_once(&self, node: &str) -> anyhow::Result<()> {
         let snapshot = self.snapshot().await?;
         host_of(&snapshot.cluster.spec, node)?;
-        let leaving = if moves_ha_guests { Leaving::ByHa } else { Leaving::Never };
-        guests::effects(&snapshot, node, leaving).into_iter().for_each(output::note);
+        if self.options.allow_shutdown {
+            let leaving = Leaving::new(&snapshot, self.options, false);
+            guests::effects(&snapshot, node, leaving).into_iter().for_each(output::note);
+        }
         interruption::leaves(format!(
             "{node} keeps its request to go down, and no change starts; end that with `{}`",
             self.end_command()
         ));
-        Box::pin(self.begin(node, moves_ha_guests, Duration::ZERO)).await?;
+        Box::pin(self.begin(node, Duration::ZERO)).await?;
         output::say(format!("{node} may go down. Afterwards run `{}`", self.end_command()))
     }
 
     /// Requests the permission and waits for it. A refusal counts once it has lasted for `patience`, and
     /// the request is then withdrawn.
-    pub async fn begin(
-        &self,
-        node: &str,
-        moves_ha_guests: bool,
-        patience: Duration,
-    ) -> anyhow::Result<()> {
+    pub async fn begin(&self, node: &str, patience: Duration) -> anyhow::Result<()> {
         let snapshot = self.snapshot().await?;
         host_of(&snapshot.cluster.spec, node)?;
         self.annotate(|cluster| match (cluster.maintenance_request(), cluster.maintenance()) {
@@ -143,13 +136,11 @@ impl Gate {
                     self.end_command()
                 )
             }
-            (None, _) => Ok(json!({
-                NODE_ANNOTATION: node,
-                HA_ANNOTATION: moves_ha_guests.then_some("true"),
-                IGNORE_CEPH_ANNOTATION: self.ignores_ceph.then_some("true"),
-                NOOUT_ANNOTATION: self.sets_noout.then_some("true"),
-                WITHOUT_ANNOTATION: null,
-            })),
+            (None, _) => {
+                let mut request = self.options.annotations(Some(node));
+                request[WITHOUT_ANNOTATION] = Value::Null;
+                Ok(request)
+            }
         })
         .await?;
         let began = Instant::now();
@@ -163,7 +154,12 @@ impl Gate {
         });
         let Err(why) = decided.await? else { return self.mention_noout(node).await };
         let way_out = if of_ha.contains(&why.0) {
-            "; shut down what cannot move, or leave out --ha"
+            "; shut down what cannot move, or pass --no-ha --allow-shutdown"
+        } else if let Some(Harm::Shutdown(..) | Harm::NotKnown(_)) =
+            guests::harm(&self.snapshot().await?, node, self.options)
+                .filter(|harm| harm.to_string() == why.0)
+        {
+            "; migrate the guests first, or pass --allow-shutdown"
         } else {
             self.way_past_ceph(&why.0).await?
         };
@@ -175,24 +171,9 @@ impl Gate {
         refuse!("{node} must not go down: {why}{way_out}")
     }
 
-    /// Goes on with a permission that was given earlier. It cannot get further steps afterwards.
-    pub async fn keep(&self, node: &str, moves_ha_guests: bool) -> anyhow::Result<()> {
-        let snapshot = self.snapshot().await?;
-        let lacked = match snapshot.cluster.maintenance() {
-            Some(held) if moves_ha_guests && !held.moves_ha_guests => Some("--ha"),
-            Some(held) if self.sets_noout && !held.sets_noout => {
-                guests::has_osds(&snapshot, node).then_some("--noout")
-            }
-            _ => None,
-        };
-        if let Some(option) = lacked {
-            refuse!(
-                "the maintenance of {node} has begun without {option}; end it first with `{}`",
-                self.end_command()
-            );
-        }
-        self.annotate(|_| Ok(json!({IGNORE_CEPH_ANNOTATION: self.ignores_ceph.then_some("true")})))
-            .await
+    /// Goes on with a permission that was given earlier. HA moves no guest afterwards.
+    pub async fn keep(&self, node: &str) -> anyhow::Result<()> {
+        self.annotate(|_| Ok(self.options.annotations(Some(node)))).await
     }
 
     /// The end of the message, if the operator has passed on an agent's report that Ceph objects.
@@ -213,21 +194,12 @@ impl Gate {
 
     async fn mention_noout(&self, node: &str) -> anyhow::Result<()> {
         let snapshot = self.snapshot().await?;
-        let held = snapshot.cluster.maintenance();
-        if let Some(osds) = held.map(|it| &it.noout_osds).filter(|osds| !osds.is_empty()) {
-            return output::say(format!("{node}: noout is set on {}", osds.join(", ")));
+        match snapshot.cluster.maintenance().map(|it| it.noout_osds.join(", ")) {
+            Some(osds) if !osds.is_empty() => {
+                output::say(format!("{node}: noout is set on {osds}"))
+            }
+            _ => Ok(()),
         }
-        // An operator or agent of an earlier release ignores the request. The OSDs may also have had the flag.
-        let health = snapshot.hosts.values().filter_map(|it| it.status.as_ref()?.health.as_ref());
-        let mut reports = health.filter_map(|health| health.maintenance_ceph.as_ref());
-        let is_answered = reports.any(|it| it.noout_osds.is_some());
-        if guests::has_osds(&snapshot, node) && !is_answered {
-            output::note(format!(
-                "Ceph moves the data of {node} to other OSDs after ten minutes. To prevent that, run `ceph osd \
-                 set noout` now, and `ceph osd unset noout` afterwards."
-            ));
-        }
-        Ok(())
     }
 
     /// Waits until the operator would give the present permission again.
@@ -299,14 +271,8 @@ impl Gate {
     /// Gives the permission back. A request for another node stays.
     pub async fn withdraw(&self, node: &str) -> anyhow::Result<()> {
         let own = |cluster: &PveCluster| cluster.maintenance_request() == Some(node);
-        self.annotate(|it| {
-            Ok(if own(it) {
-                json!({NODE_ANNOTATION: null, HA_ANNOTATION: null, IGNORE_CEPH_ANNOTATION: null, NOOUT_ANNOTATION: null})
-            } else {
-                json!({})
-            })
-        })
-        .await
+        let withdrawn = Options::default().annotations(None);
+        self.annotate(|it| Ok(if own(it) { withdrawn.clone() } else { json!({}) })).await
     }
 
     /// Prints what the operator waits for, until `result` has one or the time is up.

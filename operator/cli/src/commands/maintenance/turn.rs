@@ -25,6 +25,10 @@ pub struct Turn<'a> {
     pub command: NodeCommand,
     /// This process and the server run on the node.
     pub is_own: bool,
+    /// The command must not run while a guest does.
+    pub must_be_empty: bool,
+    /// The turn lasts until the node has a new boot ID.
+    pub must_reboot: bool,
 }
 
 impl Turn<'_> {
@@ -33,13 +37,12 @@ impl Turn<'_> {
         &self,
         gate: &Gate,
         has_permission: bool,
-        moves_ha_guests: bool,
         later: &[String],
     ) -> anyhow::Result<()> {
         let node = self.node;
         // Ceph and HA need some time to recover from the node before.
         if !has_permission {
-            Box::pin(gate.begin(node, moves_ha_guests, gate.timeout)).await?;
+            Box::pin(gate.begin(node, gate.timeout)).await?;
         }
         run_state::note_guests(gate).await?;
         if let Some(command) = &self.drain {
@@ -47,7 +50,7 @@ impl Turn<'_> {
         }
         // A drain, or the pause before --resume, may take hours.
         gate.require_no_objection(node).await?;
-        if self.drain.is_some() {
+        if self.must_be_empty {
             require_empty(gate, node).await?;
             output::say(format!("{node}: no guest runs there"))?;
         }
@@ -71,6 +74,9 @@ impl Turn<'_> {
             own_node::forget()?;
         }
         match result {
+            Ok(status) if status.success() && self.must_reboot => {
+                self.await_reboot(gate, boot_id.as_deref()).await
+            }
             Ok(status) if status.success() => Ok(()),
             Ok(status) if status.code() == Some(SSH_ERROR) => {
                 self.expect_boot(gate, boot_id.as_deref()).await
@@ -85,6 +91,25 @@ impl Turn<'_> {
                 Err(error).with_context(|| format!("cannot run {}", command.program()))
             }
         }
+    }
+
+    /// The command may have scheduled the reboot for later. The node keeps the permission meanwhile, so
+    /// that no guest returns to it and no other node goes down.
+    async fn await_reboot(&self, gate: &Gate, before: Option<&str>) -> anyhow::Result<()> {
+        let node = self.node;
+        let mut follower = gate.editor.follower(gate.timeout).on_stderr();
+        while follower.next_cluster().await?.is_some() {
+            let boot_id = self.read_host(gate).await?.and_then(|host| host.status?.boot_id);
+            if boot_id.is_some() && boot_id.as_deref() != before {
+                return Ok(());
+            }
+            follower.report(format!("waiting: {node} has not rebooted yet"))?;
+        }
+        refuse!(
+            "{node} has not rebooted in time; check its console, or pass --no-reboot if your command \
+             does not reboot; {}",
+            gate.stays(node)
+        )
     }
 
     /// Tells a reboot from a failure of ssh. Once the permission is given back, the node's agent says

@@ -7,13 +7,15 @@ use ipnet::IpNet;
 use kube::ResourceExt as _;
 use maud::{Markup, html};
 use pvecm_core::health::Code;
+use pvecm_core::rollout::maintenance::harm::Harm;
 use pvecm_core::whatif::Asked;
 use pvecm_crds::cluster::Node;
 
 use super::buttons::Buttons;
 use super::widgets::{bullets, card, plain, prose};
 use crate::commands::host::absence::AWAY_EFFECT;
-use crate::commands::maintenance::guests::{Leaving, effects, has_osds};
+use crate::commands::maintenance::Options;
+use crate::commands::maintenance::guests::{Leaving, effects, harm, has_osds};
 use crate::commands::spec::accept::STILL_LISTED;
 use crate::commands::whatif::{Cluster, predict};
 use crate::exit::failure::describe;
@@ -32,7 +34,7 @@ pub fn form(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, action: &Action) -
         snapshot.hosts.values().any(|it| it.name_any() == node.host() && live::is_connected(it))
     };
     // A checkbox that is cleared sends nothing, so the address must not keep its value.
-    let cleared = action.clone().with("ha", "").with("noout", "").with("without", "");
+    let cleared = action.clone().with("allow-shutdown", "").with("without", "");
     let target = buttons.id.page(View::Action(cleared));
     let shows_plan = kind == Kind::AddLink || kind.asks_by_itself();
     let content = html! {
@@ -57,19 +59,18 @@ pub fn form(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, action: &Action) -
 }
 
 fn begin_maintenance(snapshot: &ClusterSnapshot, action: &Action, node: &str) -> Markup {
+    let leaving = Leaving::new(snapshot, Options::default(), false);
+    let harm = harm(snapshot, node, Options::default());
     html! {
         p.lead { "Without " (node) ": " (prose(&without(snapshot, node))) }
         p { "The node may go down if the other nodes are healthy and keep quorum, and HA and Ceph agree." }
-        p { "No guest is stopped. No change starts until you end the maintenance." }
-        @for line in effects(snapshot, node, Leaving::Never) { p { (prose(&line)) "." } }
-        label.choice {
-            input type="checkbox" name="ha" checked[action.field("ha").is_some()];
-            "Let HA move its guests away first"
-        }
-        @if has_osds(snapshot, node) {
+        p { "HA moves its guests away first. No change starts until you end the maintenance." }
+        @if has_osds(snapshot, node) { p { "The node's OSDs get Ceph's flag noout until they are back." } }
+        @for line in effects(snapshot, node, leaving) { p { (prose(&line)) "." } }
+        @if let Some(Harm::Shutdown(..) | Harm::NotKnown(_)) = harm {
             label.choice {
-                input type="checkbox" name="noout" checked;
-                "Set Ceph's flag noout on the node's OSDs until they are back"
+                input type="checkbox" name="allow-shutdown" checked[action.field("allow-shutdown").is_some()];
+                "Go on although a reboot would shut guests down"
             }
         }
     }

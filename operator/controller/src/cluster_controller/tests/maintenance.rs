@@ -1,4 +1,4 @@
-//! A permission to go down that is not given back.
+//! The defaults of a request to go down, and a permission that is not given back.
 
 use pvecm_crds::host::HostNotifications;
 
@@ -83,4 +83,42 @@ async fn a_guest_that_is_overdue_is_a_problem_with_a_way_out() {
     let problem = cluster.maintenance_problem(jiff::Timestamp::now()).unwrap();
     let next = pvecm_crds::problem::Problem::from(&problem).next;
     assert!(next.contains("maintenance end --in prod -n pve --without 100,osd.2`"), "{next}");
+}
+
+/// The permission that these annotations get for n3, whose agent answers at once and runs these guests.
+async fn requested(annotations: Value, running: Value) -> Value {
+    let server = healthy().await;
+    edit(&server, "pveclusters/prod", |cluster| {
+        cluster["metadata"]["annotations"] = annotations;
+        cluster["metadata"]["annotations"]["pvecm.io/maintenance"] = json!("n3");
+    });
+    edit(&server, "pvehosts/n1", |host| {
+        host["status"]["ha"] = json!({"state": "Active", "canDisarm": true});
+    });
+    edit(&server, "pvehosts/n3", |host| {
+        host["status"]["health"]["runningGuests"] = running;
+        host["status"]["health"]["maintenance"] = json!({"task": "Check"});
+    });
+    settle(&server).await;
+    let mut cluster: Value = object(&server, "pveclusters/prod").unwrap();
+    cluster["status"]["maintenance"].take()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plain_request_uses_the_maintenance_mode_and_noout() {
+    let plain = requested(json!({}), json!([])).await;
+    assert!(plain["movesHaGuests"] == true && plain["setsNoout"] == true, "{plain}");
+    let off = json!({"pvecm.io/maintenance-ha": "false", "pvecm.io/maintenance-noout": "false"});
+    let off = requested(off, json!([])).await;
+    assert!(off["movesHaGuests"] == false && off["setsNoout"].is_null(), "{off}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_with_a_running_guest_is_refused_unless_an_annotation_allows_its_shutdown() {
+    let refused = requested(json!({}), json!([100])).await;
+    assert_eq!(refused["state"], "Refused", "{refused}");
+    assert!(refused["message"].to_string().contains("n3 runs guest 100"), "{refused}");
+    let allowing = json!({"pvecm.io/maintenance-allow-shutdown": "true"});
+    let allowed = requested(allowing, json!([100])).await;
+    assert_ne!(allowed["state"], "Refused", "{allowed}");
 }

@@ -2,6 +2,7 @@
 
 #[doc(hidden)]
 pub mod comeback;
+pub mod harm;
 #[doc(hidden)]
 pub mod outlook;
 pub(super) mod permit;

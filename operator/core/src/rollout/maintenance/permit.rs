@@ -1,5 +1,6 @@
 //! The next state of a permission.
 
+use super::harm::Reboot;
 use super::outlook::{Outlook, Unmovable};
 use super::request::PermissionState::{Checking, Evacuating, Granted, Overdue, Refused, Returning};
 use super::request::{Answer, Maintenance, Permission, PermissionState};
@@ -26,7 +27,7 @@ pub(in crate::rollout) struct Judge<'a> {
 impl Judge<'_> {
     /// A permission lasts as long as its request, and blocks others until its node is healthy.
     pub fn next(&self) -> Option<Permission> {
-        let Maintenance { requested, moves_ha_guests, permission: stored, answer, comeback: _ } =
+        let Maintenance { requested, moves_ha_guests, permission: stored, answer, .. } =
             self.maintenance;
         if let Some(held) = stored
             && let Some((state, message)) = self.continued(held)
@@ -117,6 +118,10 @@ impl Judge<'_> {
                 Some(guests) => (stays, format!("{why}; {}", guests.message)),
                 None => (stays, why.clone()),
             },
+            // The running guests are reported with the answer, so they are current only now.
+            Some(Answer::Done) if !is_evacuating && let Some(harm) = self.harm(request) => {
+                (stays, harm)
+            }
             Some(Answer::Done) if self.is_undecided() => (waits, UNDECIDED.to_owned()),
             Some(Answer::Done) if comeback.awaits_noout() => {
                 (waits, format!("the agent of {} has not set noout yet", request.node))
@@ -129,6 +134,16 @@ impl Judge<'_> {
                 None => (Granted, String::new()),
             },
         }
+    }
+
+    fn harm(&self, request: &Permission) -> Option<String> {
+        let Maintenance { allows_shutdown, comeback, .. } = self.maintenance;
+        let reboot = Reboot {
+            running: comeback.nodes.get(&request.node).and_then(|it| it.running.as_ref()),
+            moves_ha_guests: request.moves_ha_guests,
+            allows_shutdown: *allows_shutdown,
+        };
+        reboot.harm(&request.node, &comeback.table, self.observed).map(|harm| harm.to_string())
     }
 
     /// The guests that HA is asked to move, and that the other nodes may be unable to start.

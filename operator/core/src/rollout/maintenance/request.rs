@@ -10,6 +10,8 @@ pub struct Maintenance {
     pub requested: Option<String>,
     /// Whether the request asks HA to move its guests first.
     pub moves_ha_guests: bool,
+    /// Whether the request accepts that the reboot shuts guests down.
+    pub allows_shutdown: bool,
     /// The permission in the stored status.
     pub permission: Option<Permission>,
     /// What the agent of that permission's node has answered to its task in that state.

@@ -6,7 +6,7 @@ use super::*;
 use crate::health::{Code, Problem, Subject};
 use crate::plan::tests::world::World;
 use crate::pve::guest_needs::{self, GuestReport, Need, NeedKind};
-use crate::pve::ha::DisarmObstacle;
+use crate::pve::ha::{DisarmObstacle, HaState};
 use crate::situation::guest_table::GuestTable;
 use crate::situation::host_health::HostHealth;
 
@@ -33,7 +33,7 @@ impl Case {
         };
         let members = (1..=nodes).map(member).collect();
         Self {
-            maintenance: Maintenance::default(),
+            maintenance: Maintenance { allows_shutdown: true, ..Maintenance::default() },
             standing: Standing { members, votes: Some(votes), ..Standing::default() },
             world: World::running(nodes, &[0]),
             answer: Answer::Done,
@@ -323,4 +323,26 @@ fn a_guest_that_ha_has_moved_must_run_before_the_node_goes_down() {
     case.place("n1", &[100, 101], &[100, 101]).place("n2", &[102, 200], &[200]);
     assert_eq!(case.settled(), "n1 Evacuating guest 102 has moved to n2, and does not run there");
     assert_eq!(case.place("n2", &[102, 200], &[102, 200]).settled(), "n1 Granted");
+}
+
+#[test]
+fn a_node_stays_up_while_its_reboot_would_stop_a_guest() {
+    let mut case = Case::with_guests(&[]);
+    case.maintenance.allows_shutdown = false;
+    assert!(case.request(Some("n1")).settled().starts_with("n1 Refused n1 runs guests 100"));
+    case.maintenance.moves_ha_guests = true;
+    let outside_ha = "n1 Refused n1 runs guests 100, 101, which a reboot would shut down";
+    assert_eq!(case.settled(), outside_ha);
+    case.maintenance.comeback.nodes.get_mut("n1").unwrap().running = None;
+    assert!(case.settled().ends_with("does not report its guests"));
+    case.place("n1", &[100, 101, 102], &[102]);
+    assert!(!case.settled().contains("Refused"));
+}
+
+#[test]
+fn a_disarmed_ha_keeps_the_node_of_its_guests_up_whatever_the_request_allows() {
+    let mut case = Case::with_guests(&[]);
+    case.world.observed.hosts.values_mut().for_each(|host| host.ha = HaState::Disarmed);
+    assert!(case.request(Some("n1")).settled().contains("would kill guest 102; run"));
+    assert_eq!(case.place("n1", &[100, 101, 102], &[100]).settled(), "n1 Granted");
 }
