@@ -82,18 +82,18 @@ networkPolicy:
 
 monitoring:
   # Leave out the ServiceMonitor and the PrometheusRule while the CRDs of the Prometheus operator are
-  # missing. Otherwise the installation fails then.
+  # missing, although they are enabled. Otherwise the installation fails then.
   skipWithoutCrds: false
   serviceMonitor:
-    # Create a ServiceMonitor. Requires the CRDs of the Prometheus operator.
-    enabled: false
+    # Create a ServiceMonitor. With null, it is created if the CRDs of the Prometheus operator exist.
+    enabled: null
     # Scrape interval.
     interval: 30s
     # Labels by which Prometheus selects the ServiceMonitor.
     labels: {}
   rules:
-    # Create a PrometheusRule with the alerts.
-    enabled: false
+    # Create a PrometheusRule with the alerts. With null, it is created if those CRDs exist.
+    enabled: null
     # Labels by which Prometheus selects the PrometheusRule.
     labels: {}
     # URL of this repository, with a trailing slash. It is the prefix of each alert's runbook URL.

@@ -15,4 +15,8 @@ pub struct ChangedSetting {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     pub before: Option<String>,
+    /// Whether it is reverted while `spec.rollout.removedSettings` is unset. It is not if it has left the
+    /// spec under `Keep`, or before version 0.4.0.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reverts_by_default: bool,
 }

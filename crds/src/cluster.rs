@@ -19,6 +19,7 @@ mod totem;
 mod warnings;
 
 use kube::{CustomResource, KubeSchema, ResourceExt as _};
+use pvecm_core::health::notify::Settings;
 use serde::{Deserialize, Serialize};
 
 pub use crate::changed_setting::ChangedSetting;
@@ -46,8 +47,12 @@ use crate::maintenance::{Maintenance, NODE_ANNOTATION};
 use crate::reference::HostRef;
 pub use crate::transfer_type::TransferType;
 
+/// The annotation by which one command lets its changes disarm HA, although the spec says `RequireIdle`.
+/// It counts only with the value of [`PveCluster::disarm_token`].
+pub const DISARM_ANNOTATION: &str = "pvecm.io/disarm-ha";
+
 /// The desired state of the cluster. An unset setting is not managed: it keeps its current value on
-/// the hosts. `rollout.removedSettings` decides about a setting that you remove.
+/// the hosts. A setting that you remove gets its earlier value back.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, CustomResource, KubeSchema)]
 #[kube(
     group = "pvecm.io",
@@ -174,11 +179,11 @@ pub struct PveClusterSpec {
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
     /// Notifications about problems, which the agents send through Proxmox VE's notification
-    /// system. None are sent if unset.
+    /// system. They are on if unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notifications: Option<Notifications>,
     /// Repairs of pmxcfs, SSH keys, certificates and changed addresses, the return of a reinstalled
-    /// node, and separation without quorum. None are planned if unset.
+    /// node, and separation without quorum. They are planned if unset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repairs: Option<Repairs>,
     /// The codes of risks that `status.problems` leaves out, such as `SingleLink`. A problem of a
@@ -202,6 +207,7 @@ pub struct PveClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_history: Option<FileHistory>,
     /// An encrypted copy of /etc/pve and of the nodes' own files, from which the cluster can be rebuilt.
+    /// If unset, the nodes keep the last settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside_copy: Option<crate::outside_copy::OutsideCopy>,
 }
@@ -210,7 +216,17 @@ impl PveClusterSpec {
     /// Whether the operator plans repairs.
     #[must_use]
     pub fn plans_repairs(&self) -> bool {
-        self.repairs.as_ref().is_some_and(|repairs| repairs.enabled)
+        self.repairs.as_ref().is_none_or(|repairs| repairs.enabled)
+    }
+
+    /// How long a problem must last before it is announced. `None` if the agents send no notifications.
+    #[must_use]
+    pub fn notification_delay_seconds(&self) -> Option<i32> {
+        let stated = self.notifications.as_ref();
+        let delay = stated.and_then(|it| it.delay_seconds);
+        stated
+            .is_none_or(|it| it.enabled)
+            .then(|| delay.unwrap_or(Settings::DEFAULT_DELAY_SECS.into()))
     }
 
     /// The name of the `PveHost` that runs QNetd (the witness).
@@ -231,6 +247,23 @@ impl PveCluster {
     #[must_use]
     pub fn maintenance_request(&self) -> Option<&str> {
         self.annotations().get(NODE_ANNOTATION).map(String::as_str)
+    }
+
+    /// Names the work towards this generation. It changes with the next edit, and when that work is done.
+    #[must_use]
+    pub fn disarm_token(&self, generation: i64) -> String {
+        match self.status.as_ref().and_then(|status| status.met.as_ref()) {
+            Some(met) => format!("{generation} after {} {}", met.generation, met.config_digest),
+            None => generation.to_string(),
+        }
+    }
+
+    /// Whether a change may disarm HA.
+    #[must_use]
+    pub fn may_disarm(&self) -> bool {
+        let token = self.disarm_token(self.metadata.generation.unwrap_or_default());
+        self.spec.rollout.high_availability == HighAvailability::Disarm
+            || self.annotations().get(DISARM_ANNOTATION) == Some(&token)
     }
 
     /// The state of the current maintenance.

@@ -21,6 +21,7 @@ pub mod maintenance;
 mod node_reference;
 pub mod outside_copy;
 pub mod problem;
+mod protection;
 pub mod reference;
 pub mod restore_detection;
 #[doc(hidden)]

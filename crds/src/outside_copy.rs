@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct OutsideCopy {
+    /// `false` ends the copies. Removing this section does not: the nodes then keep its last settings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub enabled: Option<bool>,
     /// The ID of a Proxmox VE storage that has a directory, such as an NFS share. It must not be on a
     /// system disk, in the cluster's own Ceph, or on a share that a node serves.
     #[schemars(length(min = 2, max = 64), regex(pattern = "^[A-Za-z][A-Za-z0-9._-]*$"))]
@@ -24,6 +27,20 @@ pub struct OutsideCopy {
     pub keep_daily: Option<i32>,
 }
 
+impl OutsideCopy {
+    /// Whether these settings end the copies.
+    #[must_use]
+    pub fn is_ended(&self) -> bool {
+        self.enabled == Some(false)
+    }
+
+    /// The settings as the nodes store and report them.
+    #[must_use]
+    pub fn on_nodes(&self) -> Self {
+        Self { enabled: None, ..self.clone() }
+    }
+}
+
 /// What a node knows about the outside copy of its cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
@@ -33,7 +50,7 @@ pub struct KnownCopy {
     pub settings: OutsideCopy,
     /// Whether copies are written.
     pub is_enabled: bool,
-    /// They follow a command from before the adoption, and so go on without `spec.outsideCopy`.
+    /// They are written by earlier settings, because no spec has `outsideCopy`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_without_spec: bool,
     /// The public key with which they are signed, once that exists.

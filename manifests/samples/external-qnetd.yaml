@@ -46,7 +46,3 @@ spec:
       type: External
       address: 10.9.0.9
       certificatesSecretRef: {name: qnetd}
-  rollout:
-    removedSettings: Revert # a setting that leaves this file gets its earlier value back
-  repairs:
-    enabled: true # each repair waits for approval

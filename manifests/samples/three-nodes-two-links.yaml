@@ -17,7 +17,3 @@ spec:
   - number: 1
     network: 10.51.0.0/24
     priority: 20
-  rollout:
-    removedSettings: Revert # a setting that leaves this file gets its earlier value back
-  repairs:
-    enabled: true # each repair waits for approval

@@ -12,7 +12,3 @@ spec:
   links:
   - number: 0
     network: 10.50.0.0/24
-  rollout:
-    removedSettings: Revert # a setting that leaves this file gets its earlier value back
-  repairs:
-    enabled: true # each repair waits for approval

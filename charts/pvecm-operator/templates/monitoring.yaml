@@ -1,6 +1,7 @@
-{{- $skips := and (.Values.monitoring).skipWithoutCrds (not (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1")) }}
+{{- $hasCrds := .Capabilities.APIVersions.Has "monitoring.coreos.com/v1" }}
+{{- $skips := and (.Values.monitoring).skipWithoutCrds (not $hasCrds) }}
 {{- with (.Values.monitoring).serviceMonitor }}
-{{- if and .enabled (not $skips) }}
+{{- if and (ternary .enabled $hasCrds (kindIs "bool" .enabled)) (not $skips) }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -18,7 +19,7 @@ spec:
 {{- end }}
 {{- end }}
 {{- with (.Values.monitoring).rules }}
-{{- if and .enabled (not $skips) }}
+{{- if and (ternary .enabled $hasCrds (kindIs "bool" .enabled)) (not $skips) }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

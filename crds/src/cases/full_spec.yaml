@@ -48,7 +48,7 @@ replication: {type: Insecure, network: 10.0.5.0/24, unencryptedTraffic: Accepted
 rollout:
   approval: Manual
   maxRisk: Outage
-  highAvailability: Disarm
+  highAvailability: RequireIdle
   confirmTimeoutSeconds: 40
   drift: Report
   removal: CleanReferences
@@ -61,4 +61,4 @@ acceptedRisks: [SingleLink]
 acceptedProblems: [{code: NodeCrashed, node: n1, at: "2026-01-01T00:00:00Z"}]
 acceptedUses: [/etc/fstab]
 fileHistory: {enabled: false, maxAgeDays: 7, maxSizeMiB: 64}
-outsideCopy: {storage: nas, recipient: age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq, keepDaily: 7}
+outsideCopy: {enabled: true, storage: nas, recipient: age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq, keepDaily: 7}

@@ -1,7 +1,6 @@
 //! Notifications about a cluster's problems.
 
 use kube::KubeSchema;
-use pvecm_core::health::notify::Settings;
 use serde::{Deserialize, Serialize};
 
 /// Notifications about the cluster's problems.
@@ -10,18 +9,11 @@ use serde::{Deserialize, Serialize};
 #[non_exhaustive]
 pub struct Notifications {
     /// Whether the agents send them.
+    #[serde(default = "crate::protection::is_on_by_default")]
     pub enabled: bool,
     /// How long a problem must last before it is announced, 10 to 86400 seconds. Defaults to 30.
     /// Lost quorum is always announced after 5 seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 10, max = 86_400))]
     pub delay_seconds: Option<i32>,
-}
-
-impl Notifications {
-    /// The delay, if the agents send notifications.
-    #[must_use]
-    pub fn active_delay_seconds(&self) -> Option<i32> {
-        self.enabled.then(|| self.delay_seconds.unwrap_or(Settings::DEFAULT_DELAY_SECS.into()))
-    }
 }

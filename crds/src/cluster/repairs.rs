@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 #[non_exhaustive]
 pub struct Repairs {
     /// Whether the operator plans them. Each is a `PveChange` that waits for approval.
+    #[serde(default = "crate::protection::is_on_by_default")]
     pub enabled: bool,
     /// The corosync.conf that counts if the nodes have no quorum and their files differ: the first
     /// 12 or more digits of its SHA-256.
@@ -33,4 +34,17 @@ pub struct Repairs {
     /// that expires needs no such request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reissue_authority: bool,
+}
+
+impl Default for Repairs {
+    fn default() -> Self {
+        Self {
+            enabled: crate::protection::is_on_by_default(),
+            chosen_config: None,
+            keep_lost: Vec::new(),
+            keep_current: Vec::new(),
+            restore_guests: Vec::new(),
+            reissue_authority: false,
+        }
+    }
 }

@@ -15,9 +15,9 @@ pub struct Rollout {
     /// one host at a time. `Outage`: the whole cluster temporarily loses quorum.
     pub max_risk: MaxRisk,
     /// What to do if a host may lose quorum during a change, and the HA watchdog would then reset
-    /// it. `RequireIdle`: the change waits until you stop the HA daemons or remove all HA
-    /// resources. `Disarm`: HA is disarmed before the change and re-armed afterwards. This needs
-    /// pve-ha-manager 5.1.3 or later on all hosts.
+    /// it. `Disarm`: HA is disarmed before the change and re-armed afterwards. This needs
+    /// pve-ha-manager 5.1.3 or later on all hosts. `RequireIdle`: the change waits until you stop the
+    /// HA daemons or remove all HA resources.
     pub high_availability: HighAvailability,
     /// Timeout in seconds for each stage of a change, 5 to 600. The hosts roll back a stage that is
     /// not confirmed on every host in time. Some stages, such as restarting corosync on all hosts,
@@ -82,9 +82,9 @@ pub enum MaxRisk {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum HighAvailability {
     /// The change waits until no host has an open watchdog.
-    #[default]
     RequireIdle,
     /// Run `disarm-ha` before the change and `arm-ha` afterwards.
+    #[default]
     Disarm,
 }
 
@@ -108,14 +108,14 @@ pub enum Removal {
     CleanReferences,
 }
 
-/// What to do if a setting that the operator has changed leaves the spec. `Keep` (default): the hosts
-/// keep its value, and `status.problems` names it. `Revert`: an ordinary change restores the earlier
-/// value. Addresses are never reverted, and encryption is never switched off.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+/// What to do if a setting that the operator has changed leaves the spec. `Revert` (default): an ordinary
+/// change restores the earlier value. Addresses are never reverted, and encryption is never switched off.
+/// `Keep`: the hosts keep its value, and `status.problems` names it. Only an explicit `Revert` also covers
+/// the settings that were kept earlier.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub enum RemovedSettings {
     /// The hosts keep its value.
-    #[default]
     Keep,
     /// A change restores the earlier value.
     Revert,

@@ -15,6 +15,7 @@ use crate::change::StageResult;
 use crate::cluster::PveCluster;
 use crate::host::{AppliedStage, HostCluster, MissedRollback, PveHost};
 use crate::maintenance::{CephTask, MaintenanceTask};
+use crate::outside_copy::OutsideCopy;
 use crate::trials::TrialRow;
 
 /// The claims that the hosts of one cluster should have.
@@ -44,6 +45,7 @@ impl<'a> Claims<'a> {
         // The last report of a dead host counts here, because it identifies root's key on that
         // host's disk.
         let root_keys = hosts.iter().filter_map(|host| host.status.as_ref()?.root_key());
+        let copy = cluster.spec.outside_copy.as_ref();
         let common = HostCluster {
             name: cluster.name_any(),
             uid: cluster.uid().unwrap_or_default(),
@@ -56,7 +58,8 @@ impl<'a> Claims<'a> {
             maintenance: None,
             maintenance_ceph: None,
             file_history: cluster.spec.file_history,
-            outside_copy: cluster.spec.outside_copy.clone(),
+            outside_copy: copy.filter(|copy| !copy.is_ended()).map(OutsideCopy::on_nodes),
+            ends_outside_copy: copy.is_some_and(OutsideCopy::is_ended),
             rehearsal: None,
             failed_trials: Vec::new(),
             accepted: cluster.spec.accepted(),
@@ -113,6 +116,7 @@ impl<'a> Claims<'a> {
             maintenance_ceph,
             file_history,
             outside_copy,
+            ends_outside_copy,
             rehearsal,
             failed_trials,
             accepted,
@@ -127,6 +131,7 @@ impl<'a> Claims<'a> {
             && *failed_trials == self.failed_trials(host)
             && *file_history == common.file_history
             && *outside_copy == common.outside_copy
+            && *ends_outside_copy == common.ends_outside_copy
             && *maintenance == self.task(host)
             && *maintenance_ceph == self.ceph_task(host)
             && *removed_as_dead == self.was_dead(host)

@@ -8,7 +8,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
-use pvecm_core::ids::{ChangeNumber, HostName};
+use pvecm_core::ids::{ChangeNumber, HostName, LinkNumber};
 use pvecm_core::rollout::{
     ClusterRecord, ConfirmedStage, Deletion, HostRecord, ManagedCluster, OpenChange, SecretOffer,
     Witness, WitnessEntry,
@@ -214,6 +214,9 @@ impl ClusterObjects<'_> {
             witnesses.iter().find(|(name, _)| cluster.spec.witness() == Some(name.as_str()));
         observed.witness = named.map(|(_, witness)| witness.view.clone());
         observed.met = met(cluster);
+        let links = cluster.met_spec().into_iter().flat_map(|spec| spec.link_numbers());
+        observed.met_links =
+            links.filter_map(|link| LinkNumber::try_from(u32::try_from(link).ok()?).ok()).collect();
         (observed, witnesses)
     }
 }

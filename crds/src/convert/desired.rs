@@ -56,7 +56,7 @@ pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
             .map(qdevice::desired_device)
             .transpose()?,
         key_generation: optional("spec.totem.keyGeneration", key_generation)?.unwrap_or(0),
-        rollout: rollout(&spec.rollout)?,
+        rollout: rollout(cluster)?,
         dissolves: dissolves(cluster),
         generation: cluster.metadata.generation.unwrap_or_default(),
     })
@@ -69,7 +69,8 @@ pub fn dissolves(cluster: &PveCluster) -> bool {
     is_deleted && cluster.spec.deletion_policy == DeletionPolicy::Dissolve
 }
 
-fn rollout(wanted: &cluster::Rollout) -> Result<Rollout, InvalidSpec> {
+fn rollout(cluster: &PveCluster) -> Result<Rollout, InvalidSpec> {
+    let wanted = &cluster.spec.rollout;
     let timeout = wanted.confirm_timeout_seconds;
     Ok(Rollout {
         approval: match wanted.approval {
@@ -81,9 +82,10 @@ fn rollout(wanted: &cluster::Rollout) -> Result<Rollout, InvalidSpec> {
             cluster::MaxRisk::NodeRestart => MaxRisk::NodeRestart,
             cluster::MaxRisk::Outage => MaxRisk::Outage,
         },
-        high_availability: match wanted.high_availability {
-            cluster::HighAvailability::RequireIdle => HighAvailability::RequireIdle,
-            cluster::HighAvailability::Disarm => HighAvailability::Disarm,
+        high_availability: if cluster.may_disarm() {
+            HighAvailability::Disarm
+        } else {
+            HighAvailability::RequireIdle
         },
         confirm_timeout_secs: number("spec.rollout.confirmTimeoutSeconds", timeout)?,
         drift: match wanted.drift {

@@ -268,7 +268,7 @@ impl PveCluster {
 /// What the cluster's agents need for notifications, from its spec and its last status. `None` if
 /// they send none.
 pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
-    let delay_seconds = cluster.spec.notifications.as_ref()?.active_delay_seconds()?;
+    let delay_seconds = cluster.spec.notification_delay_seconds()?;
     // An older agent would hide a node that does not work, and take one reboot for all of its kind.
     let mut accepted = cluster.spec.accepted_problems.clone();
     accepted.retain(|it| it.at.is_none() && Code::named(&it.code).can_be_accepted());

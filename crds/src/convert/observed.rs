@@ -1,6 +1,6 @@
 //! Combines the objects of one cluster into the planner's input.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -103,6 +103,7 @@ pub fn observed_with_unreadable<'a>(
         reserved_version: ConfigVersion(number(reserved)),
         left: left(changes, uid),
         met: None,
+        met_links: BTreeSet::new(),
         lent: Votes::new(),
         witness: None,
         secret: None,

@@ -88,12 +88,12 @@ impl From<core::RepairAction> for RepairAction {
     }
 }
 
-/// `None` unless the spec enables repairs.
+/// `None` if the spec switches repairs off.
 pub(super) fn symptoms<'a>(
     cluster: &PveCluster,
     hosts: impl Iterator<Item = (&'a HostName, &'a PveHost)>,
 ) -> Option<Symptoms> {
-    let repairs = cluster.spec.repairs.as_ref().filter(|repairs| repairs.enabled)?;
+    let repairs = Some(cluster.spec.repairs.clone().unwrap_or_default()).filter(|it| it.enabled)?;
     let mut symptoms = Symptoms::default();
     symptoms.chosen_config.clone_from(&repairs.chosen_config);
     symptoms.keep_lost = repairs.keep_lost.iter().cloned().collect();

@@ -283,9 +283,12 @@ pub struct HostCluster {
     /// The cluster's `spec.fileHistory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_history: Option<crate::file_history::FileHistory>,
-    /// The cluster's `spec.outsideCopy`.
+    /// The cluster's `spec.outsideCopy`, unless that ends the copies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside_copy: Option<crate::outside_copy::OutsideCopy>,
+    /// The cluster's spec has `outsideCopy.enabled: false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ends_outside_copy: bool,
     /// The addresses and names that the cluster's spec takes away from its nodes. The agent answers as
     /// for `spec.rehearsal`, and repeats that while the question stands.
     #[serde(default, skip_serializing_if = "Option::is_none")]

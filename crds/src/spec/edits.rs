@@ -6,9 +6,8 @@ use ipnet::IpNet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use crate::cluster::{
-    Approval, DeletionPolicy, Device, DeviceType, HostNetwork, Link, Node, Notifications,
-    PveClusterSpec, Quorum, RemovedSettings, Repairs, Rollout, Transfer, TransferType,
-    UnencryptedTraffic,
+    Approval, DeletionPolicy, Device, DeviceType, HostNetwork, Link, Node, PveClusterSpec, Quorum,
+    Repairs, Rollout, Transfer, TransferType, UnencryptedTraffic,
 };
 use crate::problem::AcceptedProblem;
 
@@ -40,25 +39,15 @@ impl PveClusterSpec {
         }
     }
 
-    /// Makes every change wait for approval, reverts removed settings, and switches notifications
-    /// and repairs on.
-    pub fn use_settings_of_adopt(&mut self) {
+    /// Makes every change wait for approval. That is the only default in which a command differs from a
+    /// spec that is written by hand.
+    pub const fn require_approval(&mut self) {
         self.rollout.approval = Approval::Manual;
-        self.rollout.removed_settings = Some(RemovedSettings::Revert);
-        self.notifications = Some(Notifications { enabled: true, delay_seconds: None });
-        self.enable_repairs();
     }
 
     /// Lets the operator plan repairs, and returns their choices.
     pub fn enable_repairs(&mut self) -> &mut Repairs {
-        let repairs = self.repairs.get_or_insert(Repairs {
-            enabled: true,
-            chosen_config: None,
-            keep_lost: Vec::new(),
-            keep_current: Vec::new(),
-            restore_guests: Vec::new(),
-            reissue_authority: false,
-        });
+        let repairs = self.repairs.get_or_insert_default();
         repairs.enabled = true;
         repairs
     }

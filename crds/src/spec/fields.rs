@@ -183,6 +183,7 @@ pub(super) const FIELDS: &[Field] = &[
     plain("spec.fileHistory.enabled", Policy),
     plain("spec.fileHistory.maxAgeDays", Policy),
     plain("spec.fileHistory.maxSizeMiB", Policy),
+    plain("spec.outsideCopy.enabled", Policy),
     plain("spec.outsideCopy.storage", Policy),
     plain("spec.outsideCopy.recipient", Policy),
     plain("spec.outsideCopy.keepDaily", Policy),

@@ -9,6 +9,7 @@ mod edits;
 pub(crate) mod fields;
 pub mod file;
 mod overlay;
+pub mod protections;
 #[cfg(test)]
 mod tests;
 pub(crate) mod values;

@@ -118,7 +118,7 @@ fn compare(schema: &Value, values: &Value, path: &str) -> Result<()> {
     for (name, below) in schema["properties"].as_object().into_iter().flatten() {
         // Values of subcharts, and optional ones.
         let absent = ["global", "requests", "limits"].contains(&&**name);
-        ensure!(absent || !values[name].is_null(), "{path}{name} is only in the schema");
+        ensure!(absent || values.get(name).is_some(), "{path}{name} is only in the schema");
         compare(below, &values[name], &format!("{path}{name}."))?;
     }
     Ok(())
@@ -250,6 +250,18 @@ fn the_network_policy_allows_metrics_dns_and_the_api_server() -> Result<()> {
         let policy = &find(&objects, "NetworkPolicy")?["spec"];
         let collector = json!({"ports": [port("TCP", json!(at))]});
         ensure!(policy["egress"] == json!([api, names, collector]), "{policy}");
+    }
+    Ok(())
+}
+
+#[test]
+fn the_alerts_are_installed_where_prometheus_can_read_them() -> Result<()> {
+    let prometheus = "--api-versions=monitoring.coreos.com/v1";
+    let off = "--set=monitoring.serviceMonitor.enabled=false,monitoring.rules.enabled=false";
+    for (flags, expected) in [(vec![], 0), (vec![prometheus], 1), (vec![prometheus, off], 0)] {
+        let objects = objects(&flags)?;
+        let found = ["PrometheusRule", "ServiceMonitor"].map(|kind| all(&objects, kind).count());
+        ensure!(found == [expected; 2], "{flags:?} renders {found:?}");
     }
     Ok(())
 }

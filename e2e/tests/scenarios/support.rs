@@ -135,12 +135,14 @@ pub fn cluster_of(lab: &Lab, links: &Value) -> Value {
     cluster(&nodes.map(pvecm_e2e::Host::name).collect::<Vec<_>>(), links)
 }
 
+/// A scenario with this spec sees only the changes that it asks for. The samples have the defaults.
 fn cluster(names: &[&str], links: &Value) -> Value {
+    let rollout = json!({"confirmTimeoutSeconds": 10, "highAvailability": "RequireIdle", "removedSettings": "Keep"});
     let nodes: Vec<Value> = names.iter().map(|name| json!({"name": name})).collect();
     json!({
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
         "metadata": {"name": CLUSTER, "namespace": "pve"},
-        "spec": {"nodes": nodes, "links": links, "rollout": {"confirmTimeoutSeconds": 10}},
+        "spec": {"nodes": nodes, "links": links, "rollout": rollout, "repairs": {"enabled": false}},
     })
 }
 

@@ -10,7 +10,8 @@ use serde_json::Value;
 #[must_use]
 pub fn schema(path: &str, node: &Value) -> Vec<String> {
     let mut names = vec![path.to_owned()];
-    names.extend(node["type"].as_str().map(|kind| format!("{path}: {kind}")));
+    let kinds = items(&node["type"]).chain([&node["type"]]).filter_map(Value::as_str);
+    names.extend(kinds.map(|kind| format!("{path}: {kind}")));
     names.extend(items(&node["enum"]).map(|value| format!("{path} = {value}")));
     for (name, field) in node["properties"].as_object().into_iter().flatten() {
         let path = format!("{path}.{name}");

@@ -97,9 +97,7 @@ impl World {
         let mut body = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
             "metadata": {"name": CLUSTER}, "spec": desired.spec()});
         // The agents store this setting, and the first spec must cause no write.
-        if self.now() > 0 {
-            body["spec"]["notifications"] = json!({"enabled": true});
-        }
+        body["spec"]["notifications"] = json!({"enabled": self.now() > 0});
         let key = (Kind::Cluster, CLUSTER);
         let write = || Write { key, manager: "user", status: false, body: body.clone() };
         if self.api.apply(write()).is_err() && !self.ends {

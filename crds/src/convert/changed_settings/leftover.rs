@@ -49,7 +49,7 @@ impl ChangedSettings {
     }
 
     fn problem(&self, cluster: &PveCluster, entry: &ChangedSetting) -> Problem {
-        let ChangedSetting { field, before } = entry;
+        let ChangedSetting { field, before, .. } = entry;
         let now = self.present.get(field).and_then(Option::as_deref);
         let before = before.as_deref();
         let is_insecure = fields::is_unencrypted(field, now);
@@ -86,7 +86,7 @@ impl ChangedSettings {
 
     /// The edit that gives a setting its earlier value.
     fn reset(&self, spec: &PveClusterSpec, entry: &ChangedSetting) -> String {
-        let ChangedSetting { field, before } = entry;
+        let ChangedSetting { field, before, .. } = entry;
         let key = fields::list_keys(field).next().unwrap_or_default();
         // A list with one link would remove all others.
         let lacks_links = spec.links.is_empty() && field.starts_with("spec.links[");

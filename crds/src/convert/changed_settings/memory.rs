@@ -22,7 +22,7 @@ pub struct ChangedSettings {
     pub(super) entries: Vec<ChangedSetting>,
     pub(super) stated: Values,
     pub(super) present: Values,
-    pub(super) policy: RemovedSettings,
+    pub(super) policy: Option<RemovedSettings>,
     recollection: Recollection,
 }
 
@@ -54,7 +54,7 @@ impl ChangedSettings {
             return Self { recollection, ..Self::default() };
         }
         let present = values::present(spec, state, &networks(spec, &entries));
-        let policy = spec.rollout.removed_settings.unwrap_or_default();
+        let policy = spec.rollout.removed_settings;
         let stated = values::stated(spec);
         let mut settings = Self { entries, stated, present, policy, recollection };
         // A running change has temporary values, and the next one is planned only after its end.
@@ -66,6 +66,10 @@ impl ChangedSettings {
             }
         }
         settings.ignore_overruled(spec);
+        for entry in &mut settings.entries {
+            let is_covered = entry.reverts_by_default || settings.stated.contains_key(&entry.field);
+            entry.reverts_by_default = is_covered && policy != Some(RemovedSettings::Keep);
+        }
         settings
     }
 
@@ -89,7 +93,10 @@ impl ChangedSettings {
     }
 
     /// Whether a setting has left the spec, and the hosts do not have its earlier value.
-    pub(super) fn is_left_over(&self, ChangedSetting { field, before }: &ChangedSetting) -> bool {
+    pub(super) fn is_left_over(
+        &self,
+        ChangedSetting { field, before, .. }: &ChangedSetting,
+    ) -> bool {
         !self.stated.contains_key(field)
             && self.present.get(field).is_some_and(|present| present != before)
     }
@@ -103,7 +110,11 @@ impl ChangedSettings {
             let fits = self.entries.len() < MOST_SETTINGS
                 && before.as_ref().is_none_or(|value| value.len() <= LONGEST_VALUE);
             if is_change && fits && self.entries.iter().all(|entry| entry.field != *field) {
-                self.entries.push(ChangedSetting { field: field.clone(), before: before.clone() });
+                self.entries.push(ChangedSetting {
+                    field: field.clone(),
+                    before: before.clone(),
+                    reverts_by_default: false,
+                });
             }
         }
     }
@@ -118,7 +129,7 @@ impl ChangedSettings {
 
     /// An address is no leftover if another field of the spec rules out the earlier one.
     fn ignore_overruled(&mut self, spec: &PveClusterSpec) {
-        for ChangedSetting { field, before } in &self.entries {
+        for ChangedSetting { field, before, .. } in &self.entries {
             let link = fields::list_keys(field).last().unwrap_or_default();
             let is_outside = |network_field: &str| {
                 let network = self.stated.get(network_field).and_then(Option::as_deref);

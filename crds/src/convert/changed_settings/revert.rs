@@ -5,8 +5,8 @@ use pvecm_core::situation::desired::{DesiredCluster, InvalidSpec};
 use serde_json::Value;
 
 use super::memory::ChangedSettings;
-use super::revertible::can_revert;
-use crate::cluster::{ChangedSetting, PveCluster, PveClusterSpec, RemovedSettings};
+use super::revertible::is_covered;
+use crate::cluster::{ChangedSetting, PveCluster, PveClusterSpec};
 use crate::convert::desired::desired;
 use crate::spec::earlier::with_values;
 use crate::spec::fields;
@@ -14,10 +14,9 @@ use crate::spec::fields;
 impl ChangedSettings {
     /// Whether the operator restores this setting.
     pub(super) fn reverts(&self, entry: &ChangedSetting) -> bool {
-        self.policy == RemovedSettings::Revert
+        is_covered(entry, self.policy)
             && !self.stated.contains_key(&entry.field)
             && self.present.contains_key(&entry.field)
-            && can_revert(entry)
     }
 
     /// Says what each pending revert restores, because the spec does not show that.
@@ -53,7 +52,11 @@ impl ChangedSettings {
             );
             InvalidSpec::new("status.changedSettings", message)
         })?;
-        desired(&PveCluster { metadata: cluster.metadata.clone(), spec, status: None })
+        desired(&PveCluster {
+            metadata: cluster.metadata.clone(),
+            spec,
+            status: cluster.status.clone(),
+        })
     }
 
     /// The spec with the earlier values of these settings.

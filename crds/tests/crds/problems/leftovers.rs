@@ -99,13 +99,15 @@ fn drift_is_not_remembered_as_the_earlier_value() {
         json!({"met": {"generation": 1, "configDigest": "0".repeat(64), "spec": spec}})
     };
     assert_eq!(stored(spec.clone(), &met(5000), &state), json!([]));
-    let remembered = json!([{"field": "spec.totem.tokenMillis", "before": "7000"}]);
+    let remembered =
+        json!([{"field": "spec.totem.tokenMillis", "before": "7000", "revertsByDefault": true}]);
     assert_eq!(stored(spec, &met(7000), &state), remembered);
 }
 
 #[test]
 fn a_second_edit_keeps_the_first_value() {
-    let remembered = json!([{"field": "spec.totem.tokenMillis", "before": "4000"}]);
+    let remembered =
+        json!([{"field": "spec.totem.tokenMillis", "before": "4000", "revertsByDefault": true}]);
     let spec = json!({"totem": {"tokenMillis": 6000}});
     let state = hosts("token: 5000", "");
     assert_eq!(stored(spec, &json!({"changedSettings": remembered}), &state), remembered);

@@ -83,8 +83,11 @@
     sh: |
       mkdir -p /mnt/backup /run/disk/lower /run/disk/upper /run/disk/work
       mount -t overlay backup -o lowerdir=/run/disk/lower,upperdir=/run/disk/upper,workdir=/run/disk/work /mnt/backup
+  - run: export > earlier.yaml
   - run: copy enable backup
   - {on: [n1], sh: ls /mnt/backup/pvecm-copies/*/*.tar}
+  - {run: apply -f earlier.yaml --yes, says: [the outside copy on backup goes on]}
+  - {on: [n1, n2, n3], until: "grep 'isFromSpec.:false' /var/lib/pvecm-agent/outside-copy.json"}
   - run: copy disable
   - {on: [n1, n2, n3], until: test ! -e /var/lib/pvecm-agent/outside-copy.json}
 
@@ -114,8 +117,8 @@
   - run: export > spec.yaml
   - on: [desk]
     sh: |
-      sed -i '/highAvailability:/d; /confirmTimeoutSeconds:/d' spec.yaml
-      sed -i 's/^  rollout:/&\n    highAvailability: Disarm\n    confirmTimeoutSeconds: 40/' spec.yaml
+      sed -i '/confirmTimeoutSeconds:/d' spec.yaml
+      sed -i 's/^  rollout:/&\n    confirmTimeoutSeconds: 40/' spec.yaml
   # A host with its own kernel answers late while it starts a process, so its links are slow.
   - {on: [desk], sh: "sed -i 's/^    number: 0/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
   - run: apply -f spec.yaml --yes

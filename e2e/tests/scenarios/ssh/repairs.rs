@@ -159,7 +159,14 @@ fn a_member_that_is_reinstalled_and_enrolled_again_takes_its_old_place() -> Resu
     expect(&lab, ADOPT, 0, &["Ready"])?;
     kubectl(
         &lab,
-        &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", r#"{"spec":{"repairs":null}}"#],
+        &[
+            "patch",
+            "pvecluster",
+            CLUSTER,
+            "--type=merge",
+            "-p",
+            r#"{"spec":{"repairs":{"enabled":false}}}"#,
+        ],
     )?;
     let old_key = lab.host("n3")?.sh("cut -d' ' -f2 .ssh/id_rsa.pub")?;
     lose_n3(&lab)?;

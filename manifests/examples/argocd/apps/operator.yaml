@@ -14,13 +14,6 @@ spec:
       valuesObject:
         image:
           repository: registry.example.net/pvecm-operator
-        # Flux and Argo CD stay green while the operator is down. Only an alert notices that.
-        monitoring:
-          skipWithoutCrds: true
-          serviceMonitor:
-            enabled: true
-          rules:
-            enabled: true
   destination:
     server: https://kubernetes.default.svc
     namespace: pvecm-system

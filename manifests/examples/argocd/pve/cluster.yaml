@@ -15,8 +15,3 @@ spec:
   rollout:
     # Changes that interrupt nothing start by themselves. With Manual, every change needs approval.
     approval: Automatic
-    # A setting that leaves this file gets its earlier value back.
-    removedSettings: Revert
-  # The operator proposes repairs, so an outage needs only an approval and no commit.
-  repairs:
-    enabled: true

@@ -30,10 +30,3 @@ spec:
   values:
     image:
       repository: registry.example.net/pvecm-operator
-    # Flux and Argo CD stay green while the operator is down. Only an alert notices that.
-    monitoring:
-      skipWithoutCrds: true
-      serviceMonitor:
-        enabled: true
-      rules:
-        enabled: true

@@ -18,6 +18,7 @@ mod no_server;
 mod outdated_config;
 mod path_probe;
 mod pause;
+mod protections;
 mod qdevice;
 mod qnetd;
 mod rejoin;

@@ -17,6 +17,9 @@ pub(super) const STEPS_BACK: [fn(&mut PveHostStatus); 6] =
     [to_e0d7b3d4, to_85b297fa, to_071cf263, to_d7d065f0, to_485d7cfc, to_c930d4d];
 
 fn to_e0d7b3d4(status: &mut PveHostStatus) {
+    for setting in status.memory.iter_mut().flat_map(|memory| &mut memory.changed_settings) {
+        setting.reverts_by_default = false;
+    }
     if let Some(table) = status.health.as_mut().and_then(|health| health.guest_table.as_mut()) {
         table.ha = None;
     }

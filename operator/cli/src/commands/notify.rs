@@ -72,7 +72,7 @@ pub async fn run(
         refuse!("{host_name} cannot send: {message}");
     }
     say(format!("{host_name} has handed a test notification to {message}"))?;
-    if !snapshot.cluster.spec.notifications.as_ref().is_some_and(|it| it.enabled) {
+    if snapshot.cluster.spec.notification_delay_seconds().is_none() {
         say(format!("{name} sends no others until you set `spec.notifications.enabled: true`"))?;
     }
     Ok(Verdict::Fine)

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kube::{Client, Resource as _, ResourceExt as _};
+use pvecm_crds::cluster::DISARM_ANNOTATION;
 use pvecm_crds::maintenance::NODE_ANNOTATION;
 use pvecm_crds::spec::file::without_pause;
 use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
@@ -130,13 +131,12 @@ impl Editor {
             let snapshot = self.snapshot().await?;
             let is_repeated =
                 flags.style == Style::Command && Earlier::is_repeated(&snapshot.cluster);
-            let file = edited(&snapshot.cluster, |spec| {
+            let file = edited(&snapshot.cluster, flags.disarm_ha, |spec| {
                 match edit(spec, &snapshot) {
                     // The first run has already removed what the command names.
                     Err(_) if is_repeated => spec.clone_from(&snapshot.cluster.spec),
                     result => result?,
                 }
-                flags.write(spec);
                 Ok(())
             })?;
             if !flags.dry_run && !flags.common.force_conflicts {
@@ -172,7 +172,7 @@ impl Editor {
         snapshot: &ClusterSnapshot,
         edit: impl FnOnce(&mut PveClusterSpec) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
-        let file = edited(&snapshot.cluster, edit)?;
+        let file = edited(&snapshot.cluster, false, edit)?;
         leave_to_repository(&snapshot.cluster, &file)?;
         let base = snapshot.cluster.metadata.generation;
         match Box::pin(store(&self.target(&file), base, style)).await? {
@@ -192,7 +192,8 @@ fn file_with(cluster: &PveCluster, spec: &PveClusterSpec, edited: Option<i64>) -
     let mut metadata = json!({"name": cluster.name_any(), "namespace": cluster.namespace()});
     let mut annotations = cluster.annotations().clone();
     annotations.retain(|key, _| {
-        ![LAST_APPLIED, EARLIER].contains(&key.as_str()) && !key.starts_with(NODE_ANNOTATION)
+        ![LAST_APPLIED, EARLIER, DISARM_ANNOTATION].contains(&key.as_str())
+            && !key.starts_with(NODE_ANNOTATION)
     });
     annotations.extend(edited.map(|generation| (EDITED.to_owned(), generation.to_string())));
     for (key, map) in [("labels", cluster.labels()), ("annotations", &annotations)] {
@@ -222,12 +223,19 @@ pub fn checked(json: Value) -> anyhow::Result<Object<PveCluster>> {
 
 fn edited(
     cluster: &PveCluster,
+    disarms_ha: bool,
     edit: impl FnOnce(&mut PveClusterSpec) -> anyhow::Result<()>,
 ) -> anyhow::Result<Object<PveCluster>> {
     let mut spec = cluster.spec.clone();
     edit(&mut spec)?;
-    let generation = cluster.metadata.generation.unwrap_or_default() + 1;
-    checked(file_with(cluster, &spec, (spec != cluster.spec).then_some(generation)))
+    let is_edited = spec != cluster.spec;
+    let generation = cluster.metadata.generation.unwrap_or_default() + i64::from(is_edited);
+    let mut file = file_with(cluster, &spec, is_edited.then_some(generation));
+    if disarms_ha {
+        file["metadata"]["annotations"][DISARM_ANNOTATION] =
+            cluster.disarm_token(generation).into();
+    }
+    checked(file)
 }
 
 /// Prints the edit and refuses it, if another tool such as Flux would revert it.
@@ -246,4 +254,31 @@ fn require_own(cluster: &PveCluster) -> anyhow::Result<()> {
         refuse!("not applied: {managers} manages the spec; make this edit there");
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake;
+
+    #[test]
+    fn the_option_to_disarm_ha_holds_only_for_the_work_of_its_command() {
+        let mut live = fake::cluster();
+        live["spec"]["rollout"] = json!({"highAvailability": "RequireIdle"});
+        let live: PveCluster = serde_json::from_value(live).unwrap();
+        let edit = |spec: &mut PveClusterSpec| {
+            spec.nodes.truncate(1);
+            Ok(())
+        };
+        let mut stored = edited(&live, true, edit).unwrap().value;
+        assert_eq!(stored.spec.rollout, live.spec.rollout);
+        for (generation, may_disarm) in [(3, false), (2, true)] {
+            stored.metadata.generation = Some(generation);
+            assert_eq!(stored.may_disarm(), may_disarm);
+        }
+        assert!(exported(&stored)["metadata"]["annotations"][DISARM_ANNOTATION].is_null());
+        let met = json!({"met": {"generation": 2, "configDigest": "0".repeat(64)}});
+        stored.status = serde_json::from_value(met).unwrap();
+        assert!(!stored.may_disarm());
+    }
 }

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use pvecm_crds::cluster::HighAvailability;
 use pvecm_crds::host::AfterRemoval;
-use pvecm_crds::{PveCluster, PveClusterSpec, PveHostSpec};
+use pvecm_crds::{PveCluster, PveHostSpec};
 
 use super::user::Detail;
 use crate::connection::completion;
@@ -63,9 +62,9 @@ pub struct ApplyFlags {
     /// Show each stage, and the edit of the spec.
     #[arg(long)]
     pub(super) verbose: bool,
-    /// Let this change and later ones disarm HA while they could make it reset a node.
+    /// Let this command's changes disarm HA, although the spec has `highAvailability: RequireIdle`.
     #[arg(long)]
-    disarm_ha: bool,
+    pub(super) disarm_ha: bool,
     #[command(flatten)]
     pub(super) common: Flags,
     #[arg(skip)]
@@ -140,13 +139,6 @@ impl ApplyFlags {
     /// The same flags for an edit that no short command has computed.
     pub fn styled(&self, style: Style) -> Self {
         Self { style, ..self.clone() }
-    }
-
-    /// Writes the flags that are settings of the spec.
-    pub fn write(&self, spec: &mut PveClusterSpec) {
-        if self.disarm_ha {
-            spec.rollout.high_availability = HighAvailability::Disarm;
-        }
     }
 
     /// Whether the command must not ask.

@@ -3,8 +3,10 @@
 use anyhow::{Context as _, bail, ensure};
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource as _, ResourceExt as _};
-use pvecm_crds::PveCluster;
+use pvecm_crds::cluster::DISARM_ANNOTATION;
 use pvecm_crds::spec::file::states_pause;
+use pvecm_crds::spec::protections;
+use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
 use serde_json::{Value, json};
 
 use super::flags::HostFields;
@@ -13,6 +15,7 @@ use crate::connection::Connection;
 use crate::connection::field_owner::FIELD_MANAGER;
 use crate::exit::failure;
 use crate::input::Object;
+use crate::output::render::diff::unified;
 use crate::output::render::plan_output::PlanOutput;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
@@ -130,6 +133,9 @@ impl<'a> Target<'a> {
         });
         let mut answer = plan::of_cluster(&snapshot)?;
         answer.not_known.extend(unchecked);
+        if let Some(live) = &live {
+            describe_edit(&mut answer, &live.spec, &edited.spec)?;
+        }
         let device =
             |cluster: &PveCluster| cluster.spec.quorum.as_ref().and_then(|it| it.device.clone());
         let votes = edited.reported().and_then(|status| status.quorum.as_ref()?.device);
@@ -161,6 +167,10 @@ impl<'a> Target<'a> {
             spec.rollout.paused = live.spec.rollout.paused;
         }
         let mut edited = PveCluster { spec, ..live.clone() };
+        match self.file.value.annotations().get(DISARM_ANNOTATION) {
+            Some(token) => edited.annotations_mut().insert(DISARM_ANNOTATION.into(), token.clone()),
+            None => edited.annotations_mut().remove(DISARM_ANNOTATION),
+        };
         if edited.spec != live.spec {
             edited.metadata.generation = live.metadata.generation.map(|now| now + 1);
         }
@@ -188,6 +198,19 @@ impl<'a> Target<'a> {
     }
 }
 
+fn describe_edit(
+    answer: &mut PlanOutput,
+    before: &PveClusterSpec,
+    after: &PveClusterSpec,
+) -> anyhow::Result<()> {
+    let old = yaml::write(&json!(before))?;
+    let new = yaml::write(&json!(after))?;
+    answer.spec_diff = unified(("spec (live)", &old), ("spec (new)", &new));
+    answer.ends = protections::ended(before, after);
+    answer.waiting_for.extend(protections::kept(before, after));
+    Ok(())
+}
+
 /// The snapshot lacks a host that leaves the spec before the cluster has claimed it.
 fn assume(snapshot: &mut ClusterSnapshot, assumed: &HostFields) {
     if let Some(host) = snapshot.hosts.values_mut().find(|host| host.name_any() == assumed.host) {
@@ -209,8 +232,11 @@ fn is_pause_ours(cluster: &PveCluster) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_crds::cases::{full_spec, leaves};
+
     use super::*;
     use crate::fake;
+    use crate::output::render::plan_text::render;
 
     /// Previews a file against a server with these objects.
     async fn preview(objects: &[Value], json: Value) -> Preview {
@@ -277,5 +303,98 @@ mod tests {
         live["status"]["quorum"]["device"] = json!(1);
         let remarks = preview(&[live], fake::cluster()).await.answer.waiting_for;
         assert!(remarks.iter().any(|it| it.starts_with("the QDevice stays")), "{remarks:?}");
+    }
+
+    /// The text of `plan -f` for an edit of a spec.
+    async fn plan_of_edit(before: &Value, after: &Value) -> String {
+        let [live, file] = [before, after].map(|spec| {
+            let mut cluster = fake::cluster();
+            cluster["spec"] = spec.clone();
+            cluster
+        });
+        render(&Box::pin(preview(&[live], file)).await.answer, false).to_string()
+    }
+
+    /// The JSON pointers of the values in a spec.
+    fn pointers(path: &str, value: &Value) -> Vec<String> {
+        let inner: Vec<(String, &Value)> = match value {
+            Value::Object(fields) => fields.iter().map(|(name, it)| (name.clone(), it)).collect(),
+            Value::Array(items) if items.iter().all(Value::is_object) => {
+                items.iter().enumerate().map(|(at, it)| (at.to_string(), it)).collect()
+            }
+            _ => return vec![path.to_owned()],
+        };
+        inner.iter().flat_map(|(name, it)| pointers(&format!("{path}/{name}"), it)).collect()
+    }
+
+    fn is_spec(value: &Value) -> bool {
+        serde_json::from_value::<PveClusterSpec>(value.clone()).is_ok()
+    }
+
+    /// The spec without a field. A required field takes its section along.
+    fn without(spec: &Value, pointer: &str) -> Option<Value> {
+        let (section, name) = pointer.rsplit_once('/')?;
+        let mut edited = spec.clone();
+        match edited.pointer_mut(section)? {
+            Value::Array(items) => _ = items.remove(name.parse().ok()?),
+            fields => _ = fields.as_object_mut()?.remove(name),
+        }
+        if is_spec(&edited) { Some(edited) } else { without(spec, section) }
+    }
+
+    /// The spec with another value of a field. `None` for a field with a fixed set of values.
+    fn changed(spec: &Value, pointer: &str) -> Option<Value> {
+        let mut edited = spec.clone();
+        let value = edited.pointer_mut(pointer)?;
+        *value = match &*value {
+            Value::Bool(flag) => json!(!flag),
+            Value::Number(number) => json!(number.as_i64()? + 1),
+            Value::Array(items) => json!([&items[..], &[json!("other")]].concat()),
+            _ => json!("other"),
+        };
+        is_spec(&edited).then_some(edited)
+    }
+
+    /// A test of the CRD shows that the full spec has every field of the schema.
+    #[tokio::test]
+    async fn the_plan_shows_each_field_that_is_set_changed_or_removed() {
+        let mut full = json!(full_spec());
+        for section in ["notifications", "repairs"] {
+            full[section]["enabled"] = json!(false);
+        }
+        let all = pointers("", &full);
+        assert_eq!(all.len(), leaves(&full).len());
+        for pointer in all {
+            let name = pointer.rsplit('/').next().unwrap();
+            for other in [without(&full, &pointer).unwrap()].iter().chain(&changed(&full, &pointer))
+            {
+                for shown in [plan_of_edit(&full, other).await, plan_of_edit(other, &full).await] {
+                    let mut edits = shown.lines().skip_while(|line| !line.starts_with("@@"));
+                    assert!(edits.any(|line| line.contains(name)), "{pointer}:\n{shown}");
+                }
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn only_an_explicit_value_ends_a_protection() {
+        const SECTIONS: [&str; 4] = ["notifications", "repairs", "fileHistory", "outsideCopy"];
+        let mut on = json!(full_spec());
+        for section in SECTIONS {
+            on[section]["enabled"] = json!(true);
+        }
+        for pointer in pointers("", &on) {
+            let shown = plan_of_edit(&on, &without(&on, &pointer).unwrap()).await;
+            assert!(!shown.contains("Ends"), "{pointer}:\n{shown}");
+        }
+        let shown = plan_of_edit(&on, &without(&on, "/outsideCopy").unwrap()).await;
+        assert!(shown.contains("the outside copy on nas goes on"), "{shown}");
+        for section in SECTIONS {
+            let mut off = on.clone();
+            off[section]["enabled"] = json!(false);
+            assert!(plan_of_edit(&on, &off).await.contains("Ends"), "{section}");
+        }
+        let other_key = changed(&on, "/outsideCopy/recipient").unwrap();
+        assert!(plan_of_edit(&on, &other_key).await.contains("the outside copy with the key"));
     }
 }

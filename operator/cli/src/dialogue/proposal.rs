@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use kube::ResourceExt as _;
 use pvecm_crds::condition::reason;
+use pvecm_crds::spec::protections::replaced_key;
 use pvecm_crds::{PveCluster, yaml};
 
 use super::consent::Consent;
@@ -17,7 +18,6 @@ use super::user::{self, Detail};
 use super::write::write_spec;
 use crate::exit::{Verdict, refuse};
 use crate::input::Object;
-use crate::output::render::diff::unified;
 use crate::output::{self, Text, interruption, terms};
 use crate::source::liveness;
 
@@ -27,7 +27,7 @@ pub const EDITED: &str = "pvecm.io/edited-generation";
 /// Proposes a file that the user has written.
 pub async fn propose_file(target: &Target<'_>, flags: Flags) -> anyhow::Result<Verdict> {
     let shown = target.preview().await?;
-    reverted(&shown, target.file).into_iter().for_each(output::note);
+    check_age(&shown, target.file)?;
     match Box::pin(ask_and_roll_out(target, shown, &ApplyFlags::of_file(flags))).await? {
         Some(verdict) => Ok(verdict),
         None => refuse!(
@@ -158,35 +158,37 @@ pub async fn watch(
     Box::pin(Rollout { target, follower, detail, may_ask: false, applied, consent }.follow()).await
 }
 
-/// Shows the plan, followed by the edit of the spec. Some edits, such as `maxRisk`, plan no change.
 fn show(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> {
     let mut text = Text::default();
     if flags.style != Style::File && (preview.answer.stopped || !flags.is_verbose()) {
         short::show(preview)?;
     } else {
         user::show_plan(&preview.answer, flags.detail())?;
-        if let Some(live) = preview.live.as_ref().filter(|_| !preview.keeps_spec()) {
-            let old = yaml::write(&serde_json::to_value(&live.spec)?)?;
-            let new = yaml::write(&serde_json::to_value(&preview.edited.cluster.spec)?)?;
-            text.blank();
-            text.file(&unified(("spec (live)", &old), ("spec (new)", &new)));
-        }
     }
     text.blank();
     output::show(&text)
 }
 
-/// A warning if a file was written before the last edit by a command.
-fn reverted(preview: &Preview, file: &Object<PveCluster>) -> Option<String> {
-    let live = preview.live.as_ref().filter(|_| !preview.keeps_spec())?;
-    let edited = live.annotations().get(EDITED)?;
-    (file.json["metadata"]["annotations"][EDITED] != **edited).then(|| {
-        format!(
-            "warning: a command has edited the spec since this file was written, and the file may revert \
-             that; `kubectl pvecm export {}` prints the current spec",
-            live.name_any()
-        )
-    })
+/// Warns if a file was written before the last edit by a command. Such a file must not bring an earlier
+/// key back, because its sheet may be lost or have leaked.
+fn check_age(preview: &Preview, file: &Object<PveCluster>) -> anyhow::Result<()> {
+    let Some(live) = preview.live.as_ref().filter(|_| !preview.keeps_spec()) else { return Ok(()) };
+    let edited = live.annotations().get(EDITED);
+    if edited.is_none_or(|edited| file.json["metadata"]["annotations"][EDITED] == **edited) {
+        return Ok(());
+    }
+    let export = format!("`kubectl pvecm export {}` prints the current spec", live.name_any());
+    if let Some((current, older)) = replaced_key(&live.spec, &file.value.spec) {
+        refuse!(
+            "not applied: this file is older than the spec, and would replace the key {current} of the \
+             outside copy with {older}; {export}"
+        );
+    }
+    output::note(format!(
+        "warning: a command has edited the spec since this file was written, and the file may revert \
+         that; {export}"
+    ));
+    Ok(())
 }
 
 /// A blocked plan alone is no reason to refuse a file: the edit may be one of several that a repair

@@ -123,7 +123,10 @@ pub fn facts(hosts: &[PveHost]) -> anyhow::Result<Facts> {
                     "cannot read the status of PveHost {name}; correct or remove it in the file"
                 )
             })?;
-        Ok((host.name_any().parse()?, view))
+        // A file that was written by hand does not mention HA, and then counts like no file.
+        let mentions_ha = host.status.as_ref().is_some_and(|status| status.ha.is_some());
+        let ha = if mentions_ha { view.ha } else { HaState::Absent };
+        Ok((host.name_any().parse()?, HostView { ha, ..view }))
     };
     hosts.iter().map(view).collect()
 }

@@ -97,24 +97,17 @@ pub fn of_spec(
         later_work: pending[..pending.len() - remarks.len()].to_vec(),
         waiting_for: pending,
         not_known: secret.into_iter().chain(unsearched).collect(),
+        ends: Vec::new(),
+        spec_diff: String::new(),
         is_offline: false,
         running_guests: RunningGuests::new(),
     };
-    if answer.stopped
-        && !answer.may_end
-        && let Some(of_ha) = armed_ha(situation)
-        && !of_ha.cures.iter().any(|cure| answer.cures.contains(cure))
-    {
-        answer.sentence.extend(["; ", &of_ha.message]);
-        answer.cures.extend(of_ha.cures);
-        answer.steps.push(Step::new("; ", Means::Manual));
-        answer.steps.extend(of_ha.steps);
-    }
+    add_armed_ha(&mut answer, situation);
     let Some(Effect::Create(plan)) = effect else { return answer };
     let source = PlanSource {
         summary: &plan.summary,
         change: None,
-        waits: need_of_plan(&plan.stages, &desired.rollout, &observed).or(inherited),
+        waits: need_of_plan(&plan.stages, situation).or(inherited),
         parent: plan.parent,
         parent_text: None,
         stages: &plan.stages,
@@ -133,6 +126,20 @@ pub fn of_spec(
         answer.waiting_for.insert(0, PAUSE.to_owned());
     }
     answer
+}
+
+/// Names armed HA too, if the change has stopped for another lasting reason.
+fn add_armed_ha(answer: &mut PlanOutput, situation: Situation<'_>) {
+    if answer.stopped
+        && !answer.may_end
+        && let Some(of_ha) = armed_ha(situation)
+        && !of_ha.cures.iter().any(|cure| answer.cures.contains(cure))
+    {
+        answer.sentence.extend(["; ", &of_ha.message]);
+        answer.cures.extend(of_ha.cures);
+        answer.steps.push(Step::new("; ", Means::Manual));
+        answer.steps.extend(of_ha.steps);
+    }
 }
 
 /// A new address or name restarts pve-cluster, which the guards refuse while HA is armed. They need a
@@ -196,7 +203,7 @@ fn of_change(
     let mut situation = situation.with_spec(desired);
     situation.observed = &observed;
     let is_new = change.released == 0;
-    let need = need_of_change(change, Some(&desired.rollout), &observed).or(inherited);
+    let need = need_of_change(change, Some(situation), &observed).or(inherited);
     let waits = need.filter(|_| is_new && !change.approved);
     let source = PlanSource {
         summary: &change.summary,
@@ -237,6 +244,8 @@ fn of_change(
         outlook: outlook.filter(|_| !is_outdated),
         waiting_for: remarks.map(str::to_owned).chain(names).collect(),
         not_known: Vec::new(),
+        ends: Vec::new(),
+        spec_diff: String::new(),
         is_offline: false,
         running_guests: RunningGuests::new(),
     }

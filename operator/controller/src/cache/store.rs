@@ -6,6 +6,7 @@ use std::sync::Arc;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::ResourceExt;
 use kube::runtime::watcher::Event;
+use pvecm_crds::cluster::DISARM_ANNOTATION;
 use pvecm_crds::maintenance::NODE_ANNOTATION;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, decode};
 
@@ -145,8 +146,9 @@ impl Cacheable for PveCluster {
             let meta = &cluster.metadata;
             // The options of a maintenance begin with the name of its request.
             let annotations = meta.annotations.iter().flatten();
-            let maintenance = annotations.filter(|(key, _)| key.starts_with(NODE_ANNOTATION));
-            (meta.generation, meta.deletion_timestamp.is_some(), maintenance.collect())
+            let requests = annotations
+                .filter(|(key, _)| key.starts_with(NODE_ANNOTATION) || *key == DISARM_ANNOTATION);
+            (meta.generation, meta.deletion_timestamp.is_some(), requests.collect())
         }
         gist(self) != gist(before)
             || self.status != before.status

@@ -92,7 +92,7 @@ pub async fn reconcile(key: ClusterKey, context: Arc<Context>) -> Option<Duratio
             Err(error) => handle_error(&key, &error, &context).await,
         }
     };
-    attempt.instrument(pass).await
+    Box::pin(attempt.instrument(pass)).await
 }
 
 /// Decides from the cache. A decision that needs a write is made again from uncached reads, and the

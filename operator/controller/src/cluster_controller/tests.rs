@@ -29,6 +29,7 @@ mod approval;
 mod certificates;
 mod changed_settings;
 mod claims;
+mod defaults;
 mod dissolution;
 mod etcd_restore;
 mod freshness;
@@ -177,6 +178,11 @@ fn cluster() -> Value {
            "metadata": {"name": "prod", "namespace": "pve", "uid": "u-1", "generation": 1,
                         "resourceVersion": "5"},
            "spec": {"nodes": [{"name": "n1"}], "links": [{"number": 0, "network": "10.0.0.0/24"}]}})
+}
+
+/// The claim that the cluster with this UID has on a host, with the default settings.
+fn claim_of(uid: &str) -> Value {
+    json!({"name": "prod", "uid": uid, "notifications": {"delaySeconds": 30}})
 }
 
 fn host(name: &str) -> Value {
@@ -486,7 +492,7 @@ fn left_out(uid: &str) -> Shared {
     let server = world();
     edit(&server, "pveclusters/prod", |cluster| cluster["spec"]["nodes"] = json!([{"name": "n2"}]));
     edit(&server, "pvehosts/n1", |host| {
-        host["status"]["cluster"] = json!({"name": "prod", "uid": uid});
+        host["status"]["cluster"] = claim_of(uid);
     });
     server
 }

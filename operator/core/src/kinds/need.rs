@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::ids::LinkNumber;
 use crate::situation::desired::MaxRisk;
 
 /// Why a change needs approval.
@@ -26,6 +27,10 @@ pub enum Need {
     UnmanagedEdit,
     /// A host joins with its guests, and loses the rest of its configuration.
     GuestImport,
+    /// Something is gone afterwards, such as the users of a joining host.
+    Loss,
+    /// The change removes a link that an administrator has added with other tools.
+    ForeignLink(LinkNumber),
 }
 
 impl fmt::Display for Need {
@@ -42,6 +47,8 @@ impl fmt::Display for Need {
             Self::GuestImport => {
                 f.write_str("the host keeps only its guests and storages when it joins")
             }
+            Self::Loss => f.write_str("a host loses settings of its own"),
+            Self::ForeignLink(link) => write!(f, "link {link} was not added through the spec"),
             Self::AwayMember => f.write_str(
                 "a member is away and will boot with an outdated corosync.conf, which before \
                  corosync 3.1.10-pve3 can hang /etc/pve on all nodes until the HA watchdog resets \

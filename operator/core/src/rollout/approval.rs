@@ -10,10 +10,14 @@ use serde::{Deserialize, Serialize};
 
 use super::records::OpenChange;
 use crate::change::dropped_keys::dropped_keys;
-use crate::change::{Action, Risk, Stage};
-use crate::ids::HostName;
+use crate::change::{Action, ConfText, Risk, Stage};
+use crate::conf::Config;
+use crate::ids::{HostName, LinkNumber};
 use crate::kinds::definition::Interrupts;
 use crate::kinds::list::definition;
+use crate::plan::remarks_on;
+use crate::reason::RemarkKind;
+use crate::situation::Situation;
 use crate::situation::desired::{Approval, MaxRisk, Rollout};
 use crate::situation::observed::ObservedCluster;
 use crate::situation::watchdog::endangers_return;
@@ -81,26 +85,44 @@ pub fn need_of_away(stages: &[Stage], observed: &ObservedCluster) -> Option<Need
     endangers_return(stages, observed).then_some(Need::AwayMember)
 }
 
-/// Returns why a new plan needs approval, or `None` if it starts automatically.
-#[must_use]
-pub fn need_of_plan(
-    stages: &[Stage],
-    rollout: &Rollout,
-    observed: &ObservedCluster,
-) -> Option<Need> {
-    need_of_away(stages, observed).or_else(|| need_of_stages(stages, rollout))
+/// Requires approval for a loss that no edit of the spec has named.
+fn need_of_loss(stages: &[Stage], situation: Situation<'_>) -> Option<Need> {
+    if remarks_on(stages, situation).iter().any(|remark| remark.kind == RemarkKind::Loss) {
+        return Some(Need::Loss);
+    }
+    let links =
+        |conf: &ConfText| Config::parse(&conf.text).map(|it| it.links()).unwrap_or_default();
+    // The first rollback returns to the file that the plan starts from.
+    let before = links(stages.iter().find_map(|stage| stage.back.as_ref())?);
+    let removed = &before - &links(&stages.last()?.config);
+    let ObservedCluster { met_links, left, .. } = situation.observed;
+    let is_own = |link: &LinkNumber| {
+        met_links.contains(link) || left.iter().any(|it| links(it).contains(link))
+    };
+    removed.into_iter().find(|link| !is_own(link)).map(Need::ForeignLink)
 }
 
-/// Returns why a stored change needs approval, whether or not it has it. `rollout` is `None` if the
-/// spec is invalid or deleted. Every change then needs approval.
+/// Returns why a new plan needs approval, or `None` if it starts automatically.
+#[must_use]
+pub fn need_of_plan(stages: &[Stage], situation: Situation<'_>) -> Option<Need> {
+    need_of_away(stages, situation.observed)
+        .or_else(|| need_of_stages(stages, &situation.desired.rollout))
+        .or_else(|| need_of_loss(stages, situation))
+}
+
+/// Returns why a stored change that has not started needs approval, whether or not it has it.
+/// `situation` is `None` if the spec is invalid or deleted. Every change then needs approval.
 #[must_use]
 pub fn need_of_change(
     change: &OpenChange,
-    rollout: Option<&Rollout>,
+    situation: Option<Situation<'_>>,
     observed: &ObservedCluster,
 ) -> Option<Need> {
-    need_of_past(change.generation, observed.obeyed_generation).or_else(|| match rollout {
-        Some(rollout) => need_of_plan(&change.stages, rollout, observed),
+    if change.released > 0 {
+        return None;
+    }
+    need_of_past(change.generation, observed.obeyed_generation).or_else(|| match situation {
+        Some(situation) => need_of_plan(&change.stages, situation),
         None => need_of_away(&change.stages, observed).or(Some(Need::Always)),
     })
 }
@@ -299,7 +321,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::change::{ConfText, Course};
+    use crate::change::Course;
     use crate::ids::{ConfigVersion, NodeId};
     use crate::situation::desired::{Drift, HighAvailability, Removal};
 

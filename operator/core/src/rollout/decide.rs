@@ -230,7 +230,7 @@ fn open_change(state: &ManagedCluster, change: &OpenChange) -> NextStep {
         generation: state.cluster.as_ref().and_then(|cluster| cluster.generation),
         paused: is_paused(state),
         disarms: rollout.is_some_and(|it| it.high_availability == HighAvailability::Disarm),
-        need: approval::need_of_change(change, rollout, &state.observed)
+        need: approval::need_of_change(change, state.situation(), &state.observed)
             .or_else(|| state.inherited_need().filter(|_| change.released == 0)),
         certificates: missing_certificates.as_ref(),
     };

@@ -48,6 +48,8 @@ pub struct ObservedCluster {
     /// is a manual edit. This also works if the cluster was never changed or its `PveChange`
     /// objects were deleted.
     pub met: Option<LastSynced>,
+    /// The links of that spec.
+    pub met_links: BTreeSet<LinkNumber>,
     /// Extra quorum votes that a change gave to nodes temporarily, and did not take back because it
     /// was interrupted.
     pub lent: Votes,

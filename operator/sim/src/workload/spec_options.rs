@@ -56,18 +56,17 @@ pub struct SpecOptions {
 impl SpecOptions {
     /// Adds the options to a spec.
     pub fn apply(&self, spec: &mut Value) {
-        if self.repairs {
-            spec["repairs"] = json!({"enabled": true});
-        }
+        spec["repairs"] = json!({"enabled": self.repairs});
+        // The workload expects the hosts to keep a setting that it no longer states.
+        spec["rollout"]["removedSettings"] = json!("Keep");
         if let Some(network) = self.assigned {
             spec["networks"] = json!([{"network": format!("10.0.{network}.0/24"), "interface": format!("eth{network}")}]);
         }
         if let Some((network, gateway)) = self.management {
             spec["management"] = json!({"network": format!("10.0.{network}.0/24"), "gateway": format!("10.0.{network}.{gateway}")});
         }
-        if self.disarm {
-            spec["rollout"]["highAvailability"] = json!("Disarm");
-        }
+        spec["rollout"]["highAvailability"] =
+            json!(if self.disarm { "Disarm" } else { "RequireIdle" });
         for node in spec["nodes"].as_array_mut().into_iter().flatten() {
             if let Some(at) = self.typo.filter(|at| node["name"] == format!("n{}", at + 1)) {
                 node["name"] = json!(format!("m{}", at + 1));

@@ -94,7 +94,7 @@ mod tests {
         }
         assert!(accepted >= 14, "only {accepted} objects were checked");
         for (file, right, wrong) in [
-            ("cluster.yaml", "removedSettings:", "removedSetings:"),
+            ("cluster.yaml", "approval:", "aproval:"),
             ("cluster.yaml", "network:", "netwrok:"),
             ("hosts.yaml", "role:", "rolle:"),
         ] {

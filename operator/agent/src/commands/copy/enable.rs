@@ -107,8 +107,8 @@ pub(super) fn disable(host: &Host) -> Result<()> {
                 key_name(&own.recipient)
             )
         }
-        Standing::On(_, Some(record)) => {
-            Record { is_enabled: false, ..record }.store(host)?;
+        Standing::On(_, Some(_)) => {
+            Record::disable(host)?;
             "No further copy is written. `pvecmctl copy enable STORAGE` goes on with the same sheet."
                 .to_owned()
         }

@@ -78,7 +78,7 @@ fn write_as_configured(host: &Host) -> Result<Current> {
     let current = update(host, &settings.copy, record.as_ref())?;
     if settings.is_from_spec {
         let signer = Some(current.manifest.signer.clone());
-        let new = Record::new(settings.copy, false, signer, record.clone());
+        let new = Record::new(settings.copy, true, signer, record.clone());
         if Some(&new) != record.as_ref() {
             new.store(host)?;
         }

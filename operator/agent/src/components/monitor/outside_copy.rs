@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use crate::components::env::Env;
 use crate::components::exchange::{Exchange, Topic};
 use crate::host::job::Job;
-use crate::host::outside_copy::record::Standing;
+use crate::host::outside_copy::record::{Record, Standing};
 use crate::host::outside_copy::settings::{
     Settings, last_attempt, record_attempt, settings, store_settings,
 };
@@ -108,7 +108,13 @@ impl CopyMonitor {
         if may_write && !self.record_job.is_running() && self.record_due <= Some(Instant::now()) {
             self.record_due = Some(Instant::now() + RECORD_INTERVAL);
             let host = env.host.clone();
-            let settle = |host: &Host| Standing::settle(host)?.known_copy(host);
+            let is_ended = env.api.cluster().is_some_and(|claim| claim.ends_outside_copy);
+            let settle = move |host: &Host| {
+                if is_ended {
+                    Record::disable(host)?;
+                }
+                Standing::settle(host)?.known_copy(host)
+            };
             self.record_job.start(&env.host, async move {
                 host.ask(Source::Pmxcfs, settle).map_err(io::Error::other)?
             });
@@ -116,7 +122,8 @@ impl CopyMonitor {
     }
 }
 
-/// Stores what the spec says, and returns the settings that apply.
+/// Stores what the spec says, and returns the settings that apply. Without a spec, the cluster's record
+/// soon brings back the last ones.
 fn follow_spec(env: &Env) -> Option<Settings> {
     // The spec replaces settings that cannot be used. Without one, the inspection reports them.
     let stored = settings(&env.host).ok().flatten();

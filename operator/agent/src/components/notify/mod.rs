@@ -184,16 +184,19 @@ impl Notifications {
 
     fn follow_claim(&mut self, env: &Env) {
         let Some(host) = env.api.host() else { return };
-        self.settings = env.api.cluster().and_then(|claim| {
-            let stated = claim.notifications.as_ref()?;
-            let mut settings = Settings::default();
-            settings.namespace = host.metadata.namespace.clone().unwrap_or_default();
-            settings.cluster.clone_from(&claim.name);
-            settings.delay_secs = stated.delay_seconds.try_into().unwrap_or_default();
-            settings.quiet_nodes = stated.quiet_nodes.iter().cloned().collect();
-            settings.accepted = stated.accepted.iter().map(Into::into).collect();
-            Some(settings)
-        });
+        self.settings = match env.api.cluster() {
+            Some(claim) => claim.notifications.as_ref().map(|stated| {
+                let mut settings = Settings::default();
+                settings.namespace = host.metadata.namespace.clone().unwrap_or_default();
+                settings.cluster.clone_from(&claim.name);
+                settings.delay_secs = stated.delay_seconds.try_into().unwrap_or_default();
+                settings.quiet_nodes = stated.quiet_nodes.iter().cloned().collect();
+                settings.accepted = stated.accepted.iter().map(Into::into).collect();
+                settings
+            }),
+            // A cluster runs on without its PveCluster.
+            None => self.settings.take().filter(|it| !has_left(env, it)).map(Settings::orphaned),
+        };
         if self.settings.is_none() {
             self.journal = Journal::default();
         }
@@ -225,9 +228,7 @@ impl Notifications {
         findings: &[Problem],
         in_stage: bool,
     ) -> Option<Message> {
-        // A host that has left its cluster has nothing to report about it.
-        let has_left = |it: &Settings| it.is_managed() && env.state.disk_conf.is_none();
-        let settings = self.settings.as_ref().filter(|it| !has_left(it))?;
+        let settings = self.settings.as_ref().filter(|it| !has_left(env, it))?;
         let of_operator = env.api.cluster().and_then(|claim| claim.notifications.as_ref());
         let mut relayed: Vec<_> =
             of_operator.iter().flat_map(|it| &it.problems).map(Problem::from).collect();
@@ -292,6 +293,11 @@ impl Notifications {
             sent.ok().map(|_| entries)
         });
     }
+}
+
+/// A host that has left its cluster has nothing to report about it.
+fn has_left(env: &Env, settings: &Settings) -> bool {
+    settings.is_managed() && env.state.disk_conf.is_none()
 }
 
 /// `None` on a machine that is no Proxmox VE host, such as a future witness.

@@ -21,7 +21,7 @@ use crate::ports::{Content, DiskFile, Host};
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Record {
     pub copy: OutsideCopy,
-    /// Whether copies are written while no spec names any.
+    /// Whether copies are written. They go on by this record while no spec names any.
     pub is_enabled: bool,
     /// The signer on the sheet.
     pub signer: Option<String>,
@@ -59,6 +59,14 @@ impl Record {
             let message = format!("{path} is damaged; run `pvecmctl files restore {path}`");
             io::Error::new(io::ErrorKind::InvalidData, message)
         })
+    }
+
+    /// Ends the copies of the whole cluster. The key stays.
+    pub fn disable(host: &Host) -> io::Result<()> {
+        match Self::read(host)? {
+            Some(record) if record.is_enabled => Self { is_enabled: false, ..record }.store(host),
+            _ => Ok(()),
+        }
     }
 
     pub fn store(&self, host: &Host) -> io::Result<()> {
@@ -133,6 +141,13 @@ impl Standing {
                         .insert(Record::new(wanted.copy.clone(), true, signer, None))
                         .store(host)?;
                 }
+                // Only the writer of a copy renews the record, and its share may be away for days.
+                if let Some(ended) =
+                    record.as_mut().filter(|it| !it.is_enabled && it.copy == wanted.copy)
+                {
+                    ended.is_enabled = true;
+                    ended.store(host)?;
+                }
             }
             Self::Off(_) | Self::Left(_) if own.as_ref().is_some_and(|own| !own.is_from_spec) => {
                 host.disk.remove(DiskFile::CopySettings)?;
@@ -166,7 +181,8 @@ impl Standing {
             Self::On(..) | Self::Off(_) | Self::Left(_) | Self::Displaced(..) => None,
         };
         let record = self.into_record();
-        known.is_without_spec = record.as_ref().is_some_and(|record| record.is_enabled);
+        known.is_without_spec =
+            specified.is_none() && record.as_ref().is_some_and(|record| record.is_enabled);
         known.is_enabled = known.is_without_spec || specified.is_some();
         let Some(settings) = specified.or(record.map(|record| record.copy)) else {
             return Ok(None);

@@ -14,7 +14,7 @@ use crate::ports::{DiskFile, Host, Note};
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Settings {
     pub copy: OutsideCopy,
-    /// Settings from a command on this host stay if a cluster's spec has none.
+    /// The record replaces such settings when the spec no longer has any.
     pub is_from_spec: bool,
 }
 

@@ -133,8 +133,8 @@ mod tests {
         ];
         let spec = restored(&FormerSpec::newest(nodes.iter(), "prod").unwrap().unwrap());
         assert_eq!(spec["acceptedRisks"], json!(["SingleLink"]));
-        assert_eq!(spec.get("notifications"), None, "they were switched off");
-        assert_eq!(spec["rollout"].get("removedSettings"), None, "the cluster is not new");
+        assert_eq!(spec.get("notifications"), None);
+        assert_eq!(spec["rollout"].get("removedSettings"), None);
         assert_eq!(spec["nodes"][1]["name"], "n2");
         assert_eq!(spec["rollout"]["confirmTimeoutSeconds"], 40);
         assert_eq!(spec["rollout"]["approval"], "Manual");

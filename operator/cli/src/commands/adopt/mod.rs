@@ -302,7 +302,7 @@ impl Spec {
         }
         match &former {
             Some(former) => former.restore(&mut import)?,
-            None => import.spec_mut().into_iter().for_each(PveClusterSpec::use_settings_of_adopt),
+            None => import.spec_mut().into_iter().for_each(PveClusterSpec::require_approval),
         }
         if is_broken || !output::is_brief() {
             output::show(&import.findings())?;

@@ -86,7 +86,7 @@ impl Enable {
         let snapshot = editor.snapshot().await?;
         let cluster = &snapshot.cluster;
         let known = match &cluster.spec.outside_copy {
-            Some(copy) => Some(copy.clone()),
+            Some(copy) => Some(copy.on_nodes()),
             None if self.new_key => None,
             None => kept_by_nodes(editor).await?,
         };
@@ -147,7 +147,7 @@ impl Enable {
     }
 }
 
-/// The settings from before the adoption, or those of a copy that was disabled.
+/// The last settings, which the nodes keep while the spec has none.
 async fn kept_by_nodes(editor: &Editor) -> anyhow::Result<Option<OutsideCopy>> {
     let is_settled = |snapshot: &ClusterSnapshot| CopyReports::of(snapshot).agreed().is_ok();
     let snapshot = wait::until(REPORTED_WITHIN, || editor.snapshot(), is_settled).await?;
@@ -167,7 +167,7 @@ impl OwnKey {
         let key_file = self.key.as_ref().map(Input::bytes).transpose()?;
         let editor = &Editor::open(connection, self.cluster.name()).await?;
         let copy = editor.cluster().await?.spec.outside_copy;
-        let copy = copy.context("the spec has no `outsideCopy`")?;
+        let copy = copy.context("the spec has no `outsideCopy`")?.on_nodes();
         let key = key_file.map(|bytes| find_key(&bytes, &copy)).transpose()?;
         sheet_file::check_new(self.output.as_deref())?;
         let written = wait_for_copy(editor, &copy).await?;
@@ -191,15 +191,14 @@ fn find_key(file: &[u8], copy: &OutsideCopy) -> anyhow::Result<Identity> {
 }
 
 async fn disable(editor: &Editor) -> anyhow::Result<()> {
-    let snapshot = editor.snapshot().await?;
-    if snapshot.cluster.spec.outside_copy.is_none()
-        && let Some((node, _)) = CopyReports::of(&snapshot).attempts().next()
-    {
-        refuse!(
-            "{node} writes copies by settings from before the server; run `/usr/bin/pvecm-agent copy disable` there"
-        );
+    let known = match editor.cluster().await?.spec.outside_copy {
+        Some(copy) => Some(copy),
+        None => kept_by_nodes(editor).await?,
+    };
+    if let Some(mut copy) = known {
+        copy.enabled = Some(false);
+        store(editor, Some(&copy)).await?;
     }
-    store(editor, None).await?;
     output::say(format!(
         "{} writes no further copy. The existing ones and the key stay.",
         editor.name
@@ -257,7 +256,7 @@ async fn wait_for_copy(editor: &Editor, copy: &OutsideCopy) -> anyhow::Result<Wr
         known.settings.recipient == copy.recipient && known.signer.as_ref() == Some(&signer)
     };
     let is_confirmed = |snapshot: &ClusterSnapshot| {
-        // Until the spec has taken over, removing it would not stop the copies.
+        // Until the spec has taken over, a node may write with earlier settings.
         let is_final = |known: &KnownCopy| is_same(known) && !known.is_without_spec;
         CopyReports::of(snapshot).agreed().is_ok_and(|known| known.is_none_or(is_final))
     };

@@ -78,8 +78,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let links = (0..).zip(networks).map(|(number, network)| link(number, &network.to_string()));
     let mut spec =
         PveClusterSpec::of_nodes(hosts.iter().map(nodes::entry).collect(), links.collect());
-    spec.use_settings_of_adopt();
-    args.apply.write(&mut spec);
+    spec.require_approval();
     let file = &object(spec)?;
     let verdict =
         Box::pin(propose_edit(&Target { client, namespace, file }, None, &args.apply)).await?;

@@ -10,7 +10,7 @@ use super::plan_output::{LaterChange, PlanSource, PlanView, RemainingWork};
 impl RemainingWork {
     /// The changes after these stages; `None` if the cluster matches the spec after them.
     pub fn after(stages: &[Stage], situation: Situation<'_>) -> Option<Self> {
-        let Situation { desired, observed, .. } = situation;
+        let observed = situation.observed;
         let Forecast { changes, blocked } = later_changes(situation, stages);
         if changes.is_empty() && blocked.is_none() {
             return None;
@@ -24,7 +24,7 @@ impl RemainingWork {
             let found = PlanSource {
                 summary: &change.summary,
                 change: None,
-                waits: need_of_plan(&change.stages, &desired.rollout, observed),
+                waits: need_of_plan(&change.stages, situation),
                 parent: change.parent,
                 parent_text: all[at].last().map(|stage| stage.config.text.as_str()),
                 stages: &change.stages,

@@ -54,6 +54,12 @@ pub struct PlanOutput {
     pub later_work: Vec<String>,
     /// Information that the plan could not take into account.
     pub not_known: Vec<String>,
+    /// The protections that the edit of the spec ends.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ends: Vec<String>,
+    /// The edit of the stored spec. Some edits, such as `maxRisk`, plan no change.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub spec_diff: String,
     /// Whether the plan was made from files alone.
     #[serde(skip)]
     pub is_offline: bool,
@@ -199,6 +205,8 @@ impl PlanOutput {
             waiting_for: Vec::new(),
             later_work: Vec::new(),
             not_known: Vec::new(),
+            ends: Vec::new(),
+            spec_diff: String::new(),
             is_offline: false,
             running_guests: RunningGuests::new(),
         }

@@ -33,6 +33,10 @@ pub fn render(answer: &PlanOutput, diffs: bool) -> Text {
         text.blank();
         text.facts(&remarks);
     }
+    if !answer.spec_diff.is_empty() {
+        text.blank();
+        text.file(&answer.spec_diff);
+    }
     text
 }
 
@@ -41,8 +45,7 @@ fn verdict(answer: &PlanOutput) -> (Tone, String) {
         return (Tone::Bad, blocked(answer));
     }
     let Some(risk) = answer.changes().map(|change| change.risk).max() else {
-        let tone = if answer.reason == reason::AS_WANTED { Tone::Good } else { Tone::Warning };
-        return (tone, format!("no changes; {}", answer.sentence));
+        return without_change(answer);
     };
     let count = answer.changes().count();
     let name = terms::risk(risk);
@@ -69,6 +72,13 @@ fn verdict(answer: &PlanOutput) -> (Tone, String) {
         parts[0].push_str(" (a daemon restarts; no reboot)");
     }
     (if risk == Risk::Live { Tone::Progress } else { Tone::Warning }, parts.join(", "))
+}
+
+/// The verdict on a plan that has no change for the hosts.
+pub(super) fn without_change(answer: &PlanOutput) -> (Tone, String) {
+    let is_fine = answer.reason == reason::AS_WANTED && answer.ends.is_empty();
+    let what = if answer.spec_diff.is_empty() { "no changes" } else { "only settings change" };
+    (if is_fine { Tone::Good } else { Tone::Warning }, format!("{what}; {}", answer.sentence))
 }
 
 /// The verdict on a plan that cannot start.
@@ -151,7 +161,8 @@ fn append_diffs(text: &mut Text, change: &PlanView) {
 
 fn remarks(answer: &PlanOutput) -> Vec<(&'static str, String)> {
     let unplanned = blocked_by(answer).map(|why| format!("cannot be planned yet: {why}"));
-    let groups: [(&'static str, Vec<String>); 3] = [
+    let groups: [(&'static str, Vec<String>); 4] = [
+        ("Ends", answer.ends.clone()),
         ("Next change", unplanned.into_iter().collect()),
         ("Pending", answer.unplanned().cloned().collect()),
         ("Not known", answer.not_known.clone()),

@@ -2,10 +2,10 @@
 
 use pvecm_core::change::Risk;
 use pvecm_core::reason::RemarkKind;
-use pvecm_crds::condition::reason;
 
 use super::affected;
 use super::plan_output::{PlanOutput, PlanView, StageView};
+use super::plan_text::without_change;
 use crate::output::{Text, Tone, label, terms};
 
 /// `known` has the remarks that hold without this edit too, and are left out.
@@ -14,8 +14,8 @@ pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
     let mut facts = Vec::new();
     match answer.changes().count() {
         0 => {
-            let tone = if answer.reason == reason::AS_WANTED { Tone::Good } else { Tone::Warning };
-            text.verdict(&answer.cluster, tone, format!("no changes; {}", answer.sentence));
+            let (tone, verdict) = without_change(answer);
+            text.verdict(&answer.cluster, tone, verdict);
         }
         count => {
             let changes =
@@ -50,6 +50,7 @@ pub fn render(answer: &PlanOutput, known: &[String]) -> Text {
 /// The losses, and what else the user should know before agreeing.
 pub fn warnings(answer: &PlanOutput, known: &[String]) -> Vec<(&'static str, String)> {
     let mut facts = Vec::new();
+    add(&mut facts, "Ends", answer.ends.iter().cloned());
     add(&mut facts, "Loses", answer.changes().filter_map(losses));
     let remarks = answer.changes().flat_map(|change| &change.remarks);
     let warnings = remarks.filter(|remark| remark.kind != RemarkKind::Loss);
@@ -117,6 +118,10 @@ mod tests {
 
     /// The plan by which n2 joins n1.
     async fn join(definitions: &[&str], summary: &str) -> String {
+        render(&plan_of_join(definitions, summary).await, &[]).to_string()
+    }
+
+    async fn plan_of_join(definitions: &[&str], summary: &str) -> PlanOutput {
         let mut change = fake::change(7, "Live");
         let stage = &mut change["spec"]["plan"]["stages"][0];
         stage["summary"] = summary.into();
@@ -125,7 +130,7 @@ mod tests {
         let objects = [fake::cluster(), change, host("n1", &[]), host("n2", definitions)];
         let client = fake::client(&fake::server(&objects));
         let snapshot = live::snapshot(&client, "pve", "prod").await.unwrap();
-        render(&plan::of_cluster(&snapshot).unwrap(), &[]).to_string()
+        plan::of_cluster(&snapshot).unwrap()
     }
 
     #[tokio::test]
@@ -140,5 +145,13 @@ mod tests {
     async fn a_loss_is_shown_whatever_the_summary_says() {
         let shown = join(&["alias/web"], "other words").await;
         assert!(shown.contains("Loses") && shown.contains("(web)"), "{shown}");
+    }
+
+    #[tokio::test]
+    async fn only_a_join_that_loses_something_needs_approval() {
+        let lossless = plan_of_join(&["listing/all-files"], "").await;
+        assert_eq!(lossless.plan.unwrap().waits, None);
+        let losing = plan_of_join(&["listing/all-files", "alias/web"], "").await;
+        assert!(losing.plan.unwrap().waits.is_some());
     }
 }

@@ -18,8 +18,8 @@ async fn a_setting_is_remembered_before_its_change_is_created() {
     );
     let stored: PveCluster = object(&server, "pveclusters/prod").unwrap();
     let of_a_new_cluster = json!([
-        {"field": "spec.totem.tokenCoefficientMillis", "before": "125"},
-        {"field": "spec.totem.tokenMillis"},
+        {"field": "spec.totem.tokenCoefficientMillis", "before": "125", "revertsByDefault": true},
+        {"field": "spec.totem.tokenMillis", "revertsByDefault": true},
     ]);
     assert_eq!(json!(stored.changed_settings()), of_a_new_cluster);
     let host: Value = object(&server, "pvehosts/n1").unwrap();

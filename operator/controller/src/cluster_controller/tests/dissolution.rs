@@ -46,7 +46,7 @@ async fn adds_the_finalizer_first_and_only_for_dissolve() {
 async fn a_dissolving_cluster_releases_its_empty_hosts_and_is_then_deleted() {
     let server = dissolving();
     edit(&server, "pvehosts/n1", |host| {
-        host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        host["status"]["cluster"] = claim_of("u-1");
     });
     pass(&server).await;
     deleted(&server);
@@ -65,7 +65,7 @@ async fn a_dissolving_cluster_releases_its_empty_hosts_and_is_then_deleted() {
 async fn a_host_that_still_works_on_a_stage_is_not_released() {
     let server = dissolving();
     edit(&server, "pvehosts/n1", |host| {
-        host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        host["status"]["cluster"] = claim_of("u-1");
         host["status"]["applied"] =
             json!({"change": 41, "changeDigest": "a".repeat(64), "stage": 2, "result": "Acting"});
     });
@@ -109,7 +109,7 @@ async fn a_cluster_that_is_orphaned_goes_at_once() {
     let server = dissolving();
     pass(&server).await;
     edit(&server, "pvehosts/n1", |host| {
-        host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        host["status"]["cluster"] = claim_of("u-1");
     });
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["spec"]["deletionPolicy"] = json!("Orphan");

@@ -17,7 +17,7 @@ pub(super) async fn healthy() -> Shared {
     for n in 1..=3 {
         let mut member = host(&format!("n{n}"));
         let status = &mut member["status"];
-        status["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        status["cluster"] = claim_of("u-1");
         status["addresses"][0]["cidr"] = json!(format!("10.0.0.{n}/24"));
         status["files"] = json!({"pmxcfs": file, "disk": file});
         status["running"] = json!({"configVersion": 3});

@@ -10,7 +10,7 @@ async fn only_the_sender_in_the_plan_can_give_a_host_a_secret() {
     });
     for name in ["n1", "n2", "n3"] {
         let mut host = host(name);
-        host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        host["status"]["cluster"] = claim_of("u-1");
         if name != "n2" {
             host["status"]["sealed"] = json!([{"change": 42, "to": "n2", "data": name}]);
         }

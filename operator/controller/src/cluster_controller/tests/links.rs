@@ -56,7 +56,7 @@ async fn writes_the_link_limits_to_the_hosts_once() {
     let written = claim(&server).map(|cluster| cluster.limits);
     assert!(written.is_none_or(|limits| limits.is_empty()));
     edit(&server, "pvehosts/n1", |host| {
-        host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        host["status"]["cluster"] = claim_of("u-1");
     });
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["spec"]["rollout"] = json!({"paused": false});

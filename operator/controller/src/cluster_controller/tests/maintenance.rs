@@ -87,7 +87,7 @@ async fn a_guest_that_is_overdue_is_a_problem_with_a_way_out() {
 
 /// The permission that these annotations get for n3, whose agent answers at once and runs these guests.
 async fn requested(annotations: Value, running: Value) -> Value {
-    let server = healthy().await;
+    let server = Box::pin(healthy()).await;
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["metadata"]["annotations"] = annotations;
         cluster["metadata"]["annotations"]["pvecm.io/maintenance"] = json!("n3");
@@ -99,7 +99,7 @@ async fn requested(annotations: Value, running: Value) -> Value {
         host["status"]["health"]["runningGuests"] = running;
         host["status"]["health"]["maintenance"] = json!({"task": "Check"});
     });
-    settle(&server).await;
+    Box::pin(settle(&server)).await;
     let mut cluster: Value = object(&server, "pveclusters/prod").unwrap();
     cluster["status"]["maintenance"].take()
 }

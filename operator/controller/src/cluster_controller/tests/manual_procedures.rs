@@ -41,7 +41,7 @@ async fn a_reinstalled_machine_does_not_inherit_the_claim_of_a_node_that_left_th
 async fn the_last_report_of_a_former_member_is_not_part_of_the_status() {
     let server = healthy().await;
     let mut former = host("n4");
-    former["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+    former["status"]["cluster"] = claim_of("u-1");
     former["status"]["running"] = json!({"configVersion": 2});
     server.lock().unwrap().put("pvehosts", former);
     let status = reconciled_by(&server, operator(&server, false)).await;
@@ -61,7 +61,7 @@ async fn only_guests_that_a_manually_separated_member_lacks_block_its_removal() 
             });
         }
         let mut standalone = host("n3");
-        standalone["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        standalone["status"]["cluster"] = claim_of("u-1");
         standalone["status"]["features"] = json!(["FormerMember"]);
         standalone["status"]["guests"] = own;
         server.lock().unwrap().put("pvehosts", standalone);

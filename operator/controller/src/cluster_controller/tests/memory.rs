@@ -27,7 +27,7 @@ fn on_all(memory: &Value) -> [Value; 3] {
 }
 
 /// The reason and the message of `Ready`, once the operator has nothing more to write.
-async fn outcome(server: &Shared) -> (String, String) {
+pub(super) async fn outcome(server: &Shared) -> (String, String) {
     for _ in 0..5 {
         pass(server).await;
     }

@@ -36,7 +36,7 @@ pub(super) fn running(
     for name in ["n1", "n2"] {
         let mut member = host(name);
         let status = &mut member["status"];
-        status["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        status["cluster"] = claim_of("u-1");
         status["files"] = json!({"pmxcfs": file, "disk": file});
         status["running"] = json!({"configVersion": 3});
         status["membership"] = json!({"ringId": "1.8", "members": [1, 2], "localNodeId": 1});

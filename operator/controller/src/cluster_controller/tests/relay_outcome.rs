@@ -5,7 +5,7 @@ use super::*;
 /// A host's result in a change.
 fn applied(server: &Shared, host: &str, plan: &str, result: &str) {
     edit(server, &format!("pvehosts/{host}"), |host| {
-        host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        host["status"]["cluster"] = claim_of("u-1");
         host["status"]["applied"] = json!({
             "change": 42, "changeDigest": plan, "stage": 1, "result": result,
             "message": "n1 left the membership",

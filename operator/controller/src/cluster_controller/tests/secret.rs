@@ -21,7 +21,7 @@ fn lent() -> Shared {
             "algorithm": "LMS", "certificatesSecretRef": {"name": "qnetd"}}});
     });
     edit(&server, "pvehosts/n1", |host| {
-        host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        host["status"]["cluster"] = claim_of("u-1");
     });
     server
 }

@@ -43,7 +43,7 @@ async fn pending_removal() -> Shared {
         let mut member = host(&format!("n{id}"));
         let status = &mut member["status"];
         status["addresses"][0]["cidr"] = json!(format!("10.0.0.{id}/24"));
-        status["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        status["cluster"] = claim_of("u-1");
         status["files"] = json!({"pmxcfs": conf_file(3), "disk": conf_file(3)});
         status["running"] = json!({"configVersion": 3});
         status["ha"] = json!({"state": "Idle"});

@@ -29,7 +29,7 @@ pub fn voting() -> Shared {
         cluster["spec"]["rollout"] = json!({"approval": "Manual"});
     });
     edit(&server, "pvehosts/n1", |host| {
-        host["status"]["cluster"] = json!({"name": "prod", "uid": "u-1"});
+        host["status"]["cluster"] = claim_of("u-1");
     });
     server.lock().unwrap().put("pvehosts", witness("w1"));
     server

@@ -37,6 +37,13 @@ impl Settings {
         Self { cluster: name.to_owned(), delay_secs, ..Self::default() }
     }
 
+    /// The settings that stay when the PveCluster is gone. Nothing then ends a node's expected absence,
+    /// and no advice may name that object.
+    #[must_use]
+    pub fn orphaned(self) -> Self {
+        Self { namespace: String::new(), quiet_nodes: BTreeSet::new(), ..self }
+    }
+
     /// Whether they are those of a PveCluster.
     #[must_use]
     pub fn is_managed(&self) -> bool {

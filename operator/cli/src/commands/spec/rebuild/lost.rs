@@ -123,7 +123,7 @@ impl LostCluster {
                 let stored = without_requests(&former.with_approval())?;
                 spec = overlay(&stored, &description, Coverage::All)?;
             }
-            None => spec.use_settings_of_adopt(),
+            None => spec.require_approval(),
         }
         spec.outside_copy.clone_from(&self.copy);
         spec.quorum = None;

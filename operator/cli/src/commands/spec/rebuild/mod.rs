@@ -116,7 +116,6 @@ async fn create(
     let hosts = enrolment.hosts(&logins, Role::Member, &args.apply, connection).await?;
     let mut cluster = PveCluster::new(&editor.name, lost.spec(&hosts)?);
     cluster.metadata.namespace = Some(editor.namespace.clone());
-    args.apply.write(&mut cluster.spec);
     let client = editor.client.clone();
     let namespace = editor.namespace.clone();
     let target = Target { client, namespace, file: &checked(without_defaults(&cluster))? };

@@ -192,7 +192,7 @@ pub fn policies() -> Vec<Case> {
         json!({"cluster/totem/obsoleteKeys": "Remove"}),
         json!({"cluster/notifications": {"enabled": true, "delaySeconds": 60},
             "cluster/fileHistory": {"enabled": false, "maxAgeDays": 7, "maxSizeMiB": 64},
-            "cluster/outsideCopy": {"storage": "nas", "recipient": format!("age1{}", "q".repeat(58)), "keepDaily": 7},
+            "cluster/outsideCopy": {"enabled": true, "storage": "nas", "recipient": format!("age1{}", "q".repeat(58)), "keepDaily": 7},
             "cluster/acceptedRisks": ["SingleLink"], "cluster/acceptedUses": ["/etc/fstab"],
             "cluster/acceptedProblems": [{"code": "SshStopped", "node": "n1"},
                 {"code": "NodeCrashed", "at": "2026-01-01T00:00:00Z"}]}),

@@ -12,7 +12,7 @@ use pvecm_sim::run::pause;
 use serde_json::{Value, json};
 
 use self::cases::{Case, Then};
-use self::repository::{Hosts, Repository, edited, first_commit, reverting};
+use self::repository::{Hosts, Repository, edited, first_commit, reverting, with_default_policy};
 use super::script::Script;
 
 /// Plays steps on a cluster that matches the first commit.
@@ -68,7 +68,6 @@ async fn take_back(repository: &Repository, Case { given, edit, then }: &Case) {
     }
 }
 
-/// The spec has no `removedSettings`, like one of the previous release.
 async fn take_back_with_keep(
     repository: &Repository,
     then: &Then,
@@ -108,10 +107,10 @@ async fn take_back_with_revert(
     repository.assert_hosts(hosts, "after the switch to Revert");
     assert_named(repository, named);
     if matches!(then, Then::Reverts(_)) {
-        repository.sync(&reverting(&later.commit)).await;
+        repository.sync(&with_default_policy(&later.commit)).await;
         repository.assert_hosts(&later.hosts, "after the second edit");
-        repository.sync(&reverting(&earlier.commit)).await;
-        repository.assert_hosts(&earlier.hosts, "with Revert");
+        repository.sync(&with_default_policy(&earlier.commit)).await;
+        repository.assert_hosts(&earlier.hosts, "by default");
         assert_named(repository, &[]);
     }
 }

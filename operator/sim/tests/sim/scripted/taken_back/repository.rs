@@ -29,6 +29,7 @@ pub fn first_commit() -> Value {
         "cluster": {
             "nodes": [{"name": "n1"}, {"name": "n2"}, {"name": "n3"}],
             "links": [{"number": 0, "network": "10.0.0.0/24"}, {"number": 1, "network": "10.0.1.0/24"}],
+            "rollout": {"removedSettings": "Keep"},
         },
         "host": {},
     })
@@ -51,6 +52,10 @@ pub fn edited(commit: &Value, edit: &Value) -> Value {
         place.as_object_mut().expect("an object").retain(|_, value| !value.is_null());
     }
     commit
+}
+
+pub fn with_default_policy(commit: &Value) -> Value {
+    edited(commit, &json!({"cluster/rollout/removedSettings": null}))
 }
 
 pub fn reverting(commit: &Value) -> Value {
