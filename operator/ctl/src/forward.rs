@@ -17,6 +17,7 @@ use crate::commands::{Target, is_copy_setting, route};
 use crate::completion::REQUEST;
 use crate::host_key;
 use crate::location::Server;
+use crate::sheet_file::STANDARD_OUTPUT;
 
 /// This variable is set on the server's node.
 const IS_FORWARDED: &str = "PVECMCTL_FORWARDED";
@@ -69,7 +70,8 @@ pub(crate) fn run(server: &Server, words: &[OsString]) -> Result<ExitCode> {
         eprintln!("On {node}, which has the server:");
     }
     // ssh would otherwise consume the input of the script that calls this program.
-    let reads_input = texts.iter().any(|it| matches!(value(it), "-" | "/dev/stdin"));
+    let streams = texts.iter().filter(|it| matches!(value(it), "-" | "/dev/stdin")).count();
+    let reads_input = streams > usize::from(sheet_file(&texts) == Some(STANDARD_OUTPUT));
     let Ok(key) = host_key::copy_of(node) else {
         bail!(
             "/etc/pve does not answer on this node, so the host key of {node} is unknown. {there}"
@@ -127,11 +129,17 @@ pub fn obstacle(words: &[&str]) -> Option<&'static str> {
         Some("`localhost` would be the server's node, not this one")
     } else if own.first() == Some(&"ui") {
         Some("the page would listen on the loopback address of the server's node")
-    } else if is_copy_setting(own) && own.iter().any(|word| word.starts_with("--sheet")) {
+    } else if is_copy_setting(own) && sheet_file(own).is_some_and(|it| it != STANDARD_OUTPUT) {
         Some("the file of --sheet would be on the server's node")
     } else {
         None
     }
+}
+
+/// The value of `--sheet`.
+fn sheet_file<'a>(words: &[&'a str]) -> Option<&'a str> {
+    let at = words.iter().position(|word| word.starts_with("--sheet"))?;
+    words[at].strip_prefix("--sheet=").or_else(|| words.get(at + 1).copied())
 }
 
 /// `approve` does not ask without a terminal, and a terminal would garble redirected output.
@@ -258,6 +266,16 @@ mod tests {
             ["maintenance begin n2", "maintenance each --dry-run -- reboot", "qdevice add root@w1"]
         {
             assert_eq!(obstacle(&split(line)), None, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_sheet_is_forwarded_only_if_it_is_printed() {
+        for (flag, is_forwarded) in
+            [("--sheet -", true), ("--sheet=-", true), ("--sheet a", false), ("--sheet=a", false)]
+        {
+            let line = format!("copy enable nas {flag}");
+            assert_eq!(obstacle(&split(&line)).is_none(), is_forwarded, "{line}");
         }
     }
 

@@ -1,8 +1,9 @@
 //! Hands a recovery sheet to the administrator, for the `copy enable` of both the agent and the plugin.
 //! The sheet has the only key, so it goes to a new file that no later command or redirection replaces.
+//! The standard output may be a log, so it gets the sheet only on request.
 
 use std::fs::{self, File, OpenOptions, Permissions};
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, Write as _};
 use std::os::fd::AsFd as _;
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
@@ -10,9 +11,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result, ensure};
 use pvecm_core::pve::outside_copy::sheet::{Sheet, file_name, key_name};
 
+/// The value of `--sheet` that stands for the standard output.
+pub(crate) const STANDARD_OUTPUT: &str = "-";
+
 /// Refuses a file that a new sheet cannot go to. Call it before a key is made.
 pub fn check_new(file: Option<&Path>) -> Result<()> {
-    let Some(file) = file else { return Ok(()) };
+    let Some(file) = file.filter(|it| *it != Path::new(STANDARD_OUTPUT)) else { return Ok(()) };
     let shown = file.display();
     ensure!(
         file.symlink_metadata().is_err(),
@@ -24,41 +28,43 @@ pub fn check_new(file: Option<&Path>) -> Result<()> {
 }
 
 /// Writes the sheet, and returns what to tell the administrator. Without a file, it goes to the home
-/// directory, and also to a standard output that is redirected.
+/// directory.
 pub fn write(sheet: &Sheet<'_>, file: Option<&Path>) -> Result<String> {
     let text = sheet.text();
+    let has_key = format!("It has the only key to the copies ({}).", key_name(sheet.recipient));
+    if file == Some(Path::new(STANDARD_OUTPUT)) {
+        print_privately(&text).context("cannot print the sheet")?;
+        return Ok(format!(
+            "The recovery sheet is the output of this command. {has_key}\n\
+             Next: keep it on paper or in a password manager."
+        ));
+    }
     let path = file.map_or_else(|| default_path(sheet.recipient), Path::to_owned);
     create(&path, &text).with_context(|| format!("cannot write the sheet {}", path.display()))?;
-    if file.is_none() && !io::stdout().is_terminal() {
-        // The file has the key, so a closed pipe loses nothing.
-        let _closed = print_privately(&text);
-    }
     Ok(format!(
-        "The recovery sheet is {}. It has the only key to the copies ({}).\n\
+        "The recovery sheet is {}. {has_key}\n\
          Next: print it or put it into a password manager, and then delete the file.",
-        place(&path),
-        key_name(sheet.recipient)
+        place(&path)
     ))
 }
 
 /// What to say if a command keeps the key. A shell that redirects the output has just emptied a file,
-/// which may have been the sheet. That file gets the sheet back if the original is still here.
+/// which may have been the sheet.
 #[must_use]
 pub fn keep(recipient: &str) -> String {
     let kept = format!("The key stays {}, so no new sheet is written.", key_name(recipient));
     let path = default_path(recipient);
     let is_emptied =
         redirection().is_some_and(|file| file.metadata().is_ok_and(|it| it.len() == 0));
-    match fs::read_to_string(&path) {
-        Ok(text) if is_emptied && print_privately(&text).is_ok() => {
-            format!("{kept} The output has the sheet from {} again.", place(&path))
-        }
-        Ok(_) => format!("{kept} Its sheet is still in {}.", place(&path)),
-        Err(_) if is_emptied => format!(
+    if path.is_file() {
+        format!("{kept} Its sheet is still in {}.", place(&path))
+    } else if is_emptied {
+        format!(
             "{kept}\nWarning: the output goes to an empty file. If that had your only sheet, the \
              shell has erased it; repeat the command with --new-key."
-        ),
-        Err(_) => format!("{kept} If you have no sheet with that key, add --new-key."),
+        )
+    } else {
+        format!("{kept} If you have no sheet with that key, add --new-key.")
     }
 }
 
@@ -92,7 +98,8 @@ fn print_privately(text: &str) -> io::Result<()> {
         // Not every file system has modes.
         let _unsupported = file.set_permissions(Permissions::from_mode(0o600));
     }
-    io::stdout().write_all(text.as_bytes())
+    io::stdout().write_all(text.as_bytes())?;
+    io::stdout().flush()
 }
 
 #[cfg(test)]

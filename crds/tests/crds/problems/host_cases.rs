@@ -366,6 +366,9 @@ const HISTORY: &[Case<Host>] = &[
         host.inspection.copy_weakness =
             Some("/copies shares the pool rpool with the system".to_owned());
     }),
+    (Code::SheetOnNode, "shred -u '/root/my sheet.txt'", |host| {
+        host.inspection.sheets.insert("/root/my sheet.txt".to_owned());
+    }),
     (Code::GuestsHeld, "After the release, HA will start vm:100", |host| {
         host.inspection.are_guests_held = true;
         host.hold.effects = vec!["HA will start vm:100".to_owned(); 100];

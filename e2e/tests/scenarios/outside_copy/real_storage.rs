@@ -48,7 +48,7 @@ fn a_typed_sheet_restores_from_nfs_and_a_silent_server_blocks_nothing() -> Resul
     refuses(&n1, ENABLE, "is served by 10.49.0.1, which is a node")?;
     n1.sh("umount /mnt/pve/nas")?;
     mount_share(&n1, "10.49.0.2")?;
-    let sheet = n1.sh(ENABLE)?;
+    let sheet = n1.sh(&format!("{ENABLE} --sheet -"))?;
 
     n1.crash()?;
     lab.wipe("n1")?;

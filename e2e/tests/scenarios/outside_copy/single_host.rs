@@ -41,11 +41,7 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     n1.sh("qm create 101 --onboot 1 --memory 32 --scsi0 local:1")?;
     n1.sh(KEPT_STOPPED)?;
     let old_id = n1.sh(CLUSTER_ID)?;
-    // The manual of version 0.2.0 had this form, whose second run empties the file.
-    n1.sh(&format!(
-        "{ENABLE} > sheet.txt; {ENABLE} > sheet.txt; cmp sheet.txt pvecm-sheet-*.txt
-                    test \"$(stat --format=%a *sheet*.txt | sort -u)\" = 600"
-    ))?;
+    the_sheet_stays_out_of_a_log_and_is_listed(&lab, &n1)?;
     types(&n1, ENABLE)?;
     let mut saved = Saved::take(&n1, "copy-single")?;
     saved.sheet = typed_from_paper(&saved.sheet);
@@ -91,6 +87,16 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     n1.sh("systemctl show -p ExecStop pvecm-agent-held-guests | grep stopall
            systemctl is-active pvecm-agent-held-guests")
         .map(drop)
+}
+
+/// The second run keeps the key.
+fn the_sheet_stays_out_of_a_log_and_is_listed(lab: &Lab, host: &Host<'_>) -> Result<()> {
+    for _twice in 0..2 {
+        host.sh(&format!("{ENABLE} > log 2>&1; ! grep -e AGE-SECRET -e 'Line 1' log"))?;
+    }
+    host.sh("test $(stat --format=%a pvecm-sheet-*.txt) = 600")?;
+    wait_for(lab, host.name(), "pvecmctl doctor | grep SheetOnNode")?;
+    host.sh("mv pvecm-sheet-*.txt sheet.txt").map(drop)
 }
 
 /// Only pmxcfs writes that file, so the new installation keeps its own ID.
@@ -159,7 +165,7 @@ fn a_power_cut_during_a_write_leaves_the_earlier_copies_whole() -> Result<()> {
     let unfinished = "/mnt/pve/nas/*/*/.pvecm-*";
     // The image is on the system disk, which only a storage that already has copies may be.
     n1.sh(&format!(
-        "systemctl disable --now pvecm-agent; {MOUNT}; {ENABLE} > sheet.txt; cp -r /mnt/pve/nas/* /tmp
+        "systemctl disable --now pvecm-agent; {MOUNT}; {ENABLE} --sheet sheet.txt; cp -r /mnt/pve/nas/* /tmp
          umount /mnt/pve/nas; {mount}; cp -r /tmp/pvecm-copies /mnt/pve/nas; sync"
     ))?;
     n1.sh("head -c 900000 /dev/urandom > /etc/pve/large; pvecmctl copy write")?;

@@ -30,11 +30,26 @@ pub fn a_confined_server_adopts_the_cluster(node: &Host<'_>, other: &Host<'_>) -
              {{ journalctl --unit 'pvecm-server*' --lines 60; false; }}"
     ))?;
     expect_on(node, "adopt --yes", 0, &["Ready"])?;
+    only_an_administrator_at_a_terminal_gets_a_link(node)?;
     let connect = |address, port| format!("timeout 5 bash -c ': < /dev/tcp/{address}/{port}'");
     for port in PORTS {
         other.sh(&connect(MANAGEMENT, port))?;
         // The firewall does not keep a node from its own addresses.
         refuses(node, &connect("127.0.0.2", port), "Connection refused")?;
+    }
+    Ok(())
+}
+
+fn only_an_administrator_at_a_terminal_gets_a_link(node: &Host<'_>) -> Result<()> {
+    let on_terminal =
+        |line| format!("echo y | script --quiet --return --command '{line}' /dev/null");
+    for (script, has_link) in [
+        ("pvecmctl adopt --yes 2>&1".to_owned(), false),
+        (on_terminal("pvecmctl adopt --yes"), false),
+        (on_terminal("pvecmctl adopt"), true),
+    ] {
+        let output = node.sh(&script)?;
+        ensure!(output.contains("login?link=") == has_link, "`{script}` printed:\n{output}");
     }
     Ok(())
 }

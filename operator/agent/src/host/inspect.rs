@@ -73,8 +73,7 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
     found.disabled_daemons = host.inspector.disabled_daemons();
     found.overload = host.inspector.overload();
     found.kernels = host.inspector.kernels();
-    found.copy_failure = settings::failure(host);
-    found.copy_weakness = settings::weakness(host);
+    inspect_outside_copy(host, found);
     found.now_secs = host.clock.time().as_second();
     let ended = |unit| host.inspector.ended_unit(unit);
     if state.corosync.is_none() && (state.disk_conf.is_some() || state.pmxcfs_conf.is_some()) {
@@ -122,6 +121,12 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
         reading.retransmits = retransmits;
     }
     reading
+}
+
+fn inspect_outside_copy(host: &Host, found: &mut Inspection) {
+    found.copy_failure = settings::failure(host);
+    found.copy_weakness = settings::weakness(host);
+    found.sheets = host.inspector.recovery_sheets();
 }
 
 /// Reads the daemons' preconditions, and the evidence of those that do not run.

@@ -54,6 +54,10 @@ pub trait Inspector: Send + Sync {
     fn overload(&self) -> Option<(u32, u32)>;
     /// The running kernel and the one that would boot, if they differ.
     fn kernels(&self) -> Option<(String, String)>;
+    /// The paths of the recovery sheets in root's home directory.
+    fn recovery_sheets(&self) -> BTreeSet<String> {
+        BTreeSet::new()
+    }
     /// Whether the machine is starting or shutting down. Runs a program.
     fn is_in_transition(&self) -> bool;
     /// How an installed unit has ended. `None` while it starts or runs. Runs programs.

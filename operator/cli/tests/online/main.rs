@@ -17,6 +17,7 @@ mod plugin;
 mod proxy;
 mod repair;
 mod server;
+mod sheet;
 mod ui;
 mod unfinished;
 mod wording;

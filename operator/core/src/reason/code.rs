@@ -415,4 +415,6 @@ codes! {
         "The cluster's certificate authority lacks `keyUsage`, so strict clients such as Python 3.13 reject it.";
     HaMaintenanceMode: Warning, Other, [], [],
         "So many nodes are in HA's maintenance mode that HA has no node to recover a guest to.";
+    SheetOnNode: Risk, Other, [], [],
+        "Root's home directory on a node has a recovery sheet. That file opens the outside copies, and is lost with the node.";
 }

@@ -90,7 +90,7 @@ fn look_around(site: &mut Site) -> Result<()> {
         r"printf '\ndir: nas\n\tpath /mnt/nas\n' >> /etc/pve/storage.cfg
           mkdir -p /run/disk/lower /run/disk/upper /run/disk/work
           mount --mkdir -t overlay nas -o lowerdir=/run/disk/lower,upperdir=/run/disk/upper,workdir=/run/disk/work /mnt/nas
-          pvecmctl copy enable nas",
+          pvecmctl copy enable nas --sheet - > /dev/null",
     )?;
     site.browser.sees("#copy", "Written to nas", SOON)?;
     site.browser.click("[formaction*=Measure]")?;

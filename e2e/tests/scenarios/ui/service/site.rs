@@ -30,7 +30,7 @@ pub struct Site {
     pub lab: Lab,
     /// The address of the page, with its last slash.
     pub url: String,
-    /// The link that `adopt` has printed, and that the browser has used.
+    /// The link that the browser has used first.
     pub first_link: String,
 }
 
@@ -44,8 +44,9 @@ impl Site {
         println!("{}", server::install(&node)?);
         let adoption = node.sh("kubectl pvecm adopt --yes 2>&1")?;
         println!("{adoption}");
-        let first_link = adoption.lines().last().unwrap_or_default().to_owned();
-        let (url, _) = first_link.split_once("login?link=").context("adopt ends without a link")?;
+        ensure!(!adoption.contains("login?link="), "the log of `adopt` has a login");
+        let first_link = node.sh("pvecm-server login")?.trim().to_owned();
+        let (url, _) = first_link.split_once("login?link=").context("`login` printed no link")?;
         let mut browser = Browser::start(&lab)?;
         browser.accept_certificate_warnings()?;
         let mut site = Self { browser, lab, url: url.to_owned(), first_link: first_link.clone() };

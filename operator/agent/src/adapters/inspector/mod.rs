@@ -5,6 +5,7 @@ mod journal;
 mod kernel;
 mod mounts;
 mod programs;
+mod sheets;
 mod trust;
 mod units;
 
@@ -151,6 +152,10 @@ impl Inspector for RealInspector {
 
     fn kernels(&self) -> Option<(String, String)> {
         kernel::differing(Path::new("/"))
+    }
+
+    fn recovery_sheets(&self) -> BTreeSet<String> {
+        sheets::find(Path::new("/root"))
     }
 
     fn is_in_transition(&self) -> bool {

@@ -28,7 +28,7 @@ pub struct Enable {
     /// Replace a sheet that was lost or has leaked. The earlier copies need the earlier sheet.
     #[arg(long)]
     pub(super) new_key: bool,
-    /// Write a new sheet to this file, which must not exist [default: ~/pvecm-sheet-KEY.txt].
+    /// Write a new sheet to this new file, or print it with `-` [default: ~/pvecm-sheet-KEY.txt].
     #[arg(long, value_name = "FILE")]
     pub(super) sheet: Option<PathBuf>,
 }

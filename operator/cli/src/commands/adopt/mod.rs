@@ -116,7 +116,7 @@ async fn adopt(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> 
     }
     enroller.run(hosts).await?;
     let verdict = Box::pin(take_over(&enroller, spec, &names)).await?;
-    login_link::print(connection);
+    login_link::print(connection, args.yes);
     Ok(verdict)
 }
 

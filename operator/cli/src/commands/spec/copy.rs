@@ -51,7 +51,7 @@ pub struct Enable {
     /// Replace a sheet that was lost or has leaked. The earlier copies need the earlier sheet.
     #[arg(long)]
     new_key: bool,
-    /// Write a new sheet to this file, which must not exist [default: ~/pvecm-sheet-KEY.txt].
+    /// Write a new sheet to this new file, or print it with `-` [default: ~/pvecm-sheet-KEY.txt].
     #[arg(long = "sheet", value_name = "FILE")]
     output: Option<PathBuf>,
 }
@@ -64,7 +64,7 @@ pub struct OwnKey {
     /// The file from `age-keygen`. Without it, print the two lines that make that file a sheet.
     #[arg(long, value_name = "FILE")]
     key: Option<Input>,
-    /// Write the sheet to this file, which must not exist [default: ~/pvecm-sheet-KEY.txt].
+    /// Write the sheet to this new file, or print it with `-` [default: ~/pvecm-sheet-KEY.txt].
     #[arg(long = "sheet", value_name = "FILE", requires = "key")]
     output: Option<PathBuf>,
 }

@@ -210,6 +210,8 @@ pub struct Inspection {
     /// Why the copies that this host writes would be lost together with the cluster.
     #[doc(hidden)]
     pub copy_weakness: Option<String>,
+    /// The paths of the recovery sheets in root's home directory.
+    pub sheets: BTreeSet<String>,
     /// A copy was restored, and the administrator has not yet let the guests start.
     #[doc(hidden)]
     pub are_guests_held: bool,

@@ -1,8 +1,9 @@
-//! An outside copy that is falling behind or is not outside, and guests that wait after its restore.
+//! An outside copy that is falling behind or is not outside, its sheet on a node, and guests that wait after its restore.
 
 use super::facts::HostFacts;
+use crate::reason::STEP;
 use crate::reason::code::Code;
-use crate::situation::problem::{Problem, Subject};
+use crate::situation::problem::{Problem, Subject, listed};
 
 /// The limit of a problem's evidence in the API, less room for its ending.
 const MOST_CHARS: usize = 900;
@@ -24,10 +25,25 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
             "choose a storage on another machine or disk for the copy. The sheet stays valid";
         found.push(problem.because(format!("It is still written, but {weakness}.")).then(next));
     }
+    found.extend(sheet_on_node(facts));
     if facts.inspection.are_guests_held {
         found.extend(held_guests(facts));
     }
     found
+}
+
+fn sheet_on_node(facts: &HostFacts<'_>) -> Option<Problem> {
+    let sheets = &facts.inspection.sheets;
+    let first = shlex::try_quote(sheets.first()?).ok()?;
+    let headline = format!("A recovery sheet is still on {}", facts.name());
+    let evidence = format!(
+        "The private key of the outside copies is in {}. It would be lost together with the node.",
+        listed(sheets)
+    );
+    Some(facts.problem(Code::SheetOnNode, headline).because(evidence).then_use(
+        format!("print the sheet or put it into a password manager, and then run {STEP}"),
+        [facts.shell(&format!("shred -u {first}"))],
+    ))
 }
 
 fn held_guests(facts: &HostFacts<'_>) -> Vec<Problem> {
