@@ -7,6 +7,8 @@ use kube::api::DeleteParams;
 use kube::{Api, ResourceExt as _};
 use pvecm_core::health::Code;
 use pvecm_crds::cluster::DeletionPolicy;
+use pvecm_crds::host::Role;
+use pvecm_crds::problem::Problem;
 use pvecm_crds::{PveCluster, PveHost};
 
 use super::host::remove::delete_host;
@@ -20,6 +22,9 @@ use crate::provision::{Failures, Inventory, progress};
 use crate::source::live;
 
 const DELETED_WITHIN: Duration = Duration::from_secs(60);
+/// The problems whose cure is a restore from the history of /etc/pve.
+const NEED_HISTORY: [Code; 4] =
+    [Code::GuestWithoutConfig, Code::FilesDeleted, Code::GuestChangesLost, Code::FileChangesLost];
 
 /// The arguments of `uninstall`.
 #[derive(Debug, clap::Args)]
@@ -27,6 +32,9 @@ pub struct Args {
     /// Do not ask.
     #[arg(short, long)]
     yes: bool,
+    /// Go on although an agent has the only copy of a guest's configuration or of another file.
+    #[arg(long)]
+    discard_history: bool,
 }
 
 /// The exit code is 1 if it is refused, or if a host fails.
@@ -35,6 +43,15 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let clusters = live::clusters(&inventory.client, &inventory.namespace).await?;
     let mut obstacles: Vec<String> = clusters.iter().filter_map(obstacle).collect();
     obstacles.extend(held_guests(&inventory.hosts));
+    let losses: Vec<String> = inventory.hosts.iter().flat_map(only_copies).collect();
+    losses.iter().for_each(output::note);
+    if !losses.is_empty() && !args.discard_history {
+        obstacles.push(
+            "the agents may have the only copy of files; follow the steps above, or accept their loss \
+             with --discard-history"
+                .to_owned(),
+        );
+    }
     if !obstacles.is_empty() {
         refuse!("nothing was changed: {}", obstacles.join("; "));
     }
@@ -89,13 +106,46 @@ fn obstacle(cluster: &PveCluster) -> Option<String> {
     ))
 }
 
-/// Only the agent holds the guests back at boot, and only it can return their HA resources. The hosts'
-/// own findings count, because the cluster's status leaves out a problem that is accepted.
+/// A host's own findings count, because the cluster's status leaves out a problem that is accepted.
+fn findings(host: &PveHost) -> &[Problem] {
+    let health = host.status.as_ref().and_then(|status| status.health.as_ref());
+    health.map_or(&[], |health| &health.findings)
+}
+
+/// One line for each thing that the purge of this host's agent may delete forever.
+fn only_copies(host: &PveHost) -> Vec<String> {
+    let name = host.name_any();
+    // A host that is declared away or dead keeps its agent.
+    let is_purged = host.spec.role == Role::Member && host.spec.absence.is_none();
+    let Some(status) = host.status.as_ref().filter(|it| is_purged && it.hostname.is_some()) else {
+        return Vec::new();
+    };
+    if !live::is_connected(host) {
+        return vec![format!(
+            "{name}: Its agent is disconnected, so its history is not known. Next: start the agent. \
+             If the host is off, run `kubectl pvecm host away {name} --because off`"
+        )];
+    }
+    let mut lines = Vec::new();
+    for Problem { code, headline, next, .. } in findings(host) {
+        if NEED_HISTORY.contains(&Code::named(code)) {
+            lines.push(format!("{name}: {headline}. Next: {next}"));
+        }
+    }
+    if status.pending_import.is_some() {
+        lines.push(format!(
+            "{name}: The guests that it has brought along are not in /etc/pve yet. Next: run \
+             `kubectl pvecm status`"
+        ));
+    }
+    lines
+}
+
+/// Only the agent holds the guests back at boot, and only it can return their HA resources.
 fn held_guests(hosts: &[PveHost]) -> Option<String> {
     let holds_guests = |host: &&PveHost| {
-        let health = host.status.as_ref().and_then(|status| status.health.as_ref());
-        let mut findings = health.into_iter().flat_map(|health| &health.findings);
-        live::is_connected(host) && findings.any(|it| Code::named(&it.code) == Code::GuestsHeld)
+        live::is_connected(host)
+            && findings(host).iter().any(|it| Code::named(&it.code) == Code::GuestsHeld)
     };
     let name = hosts.iter().find(holds_guests)?.name_any();
     Some(format!(

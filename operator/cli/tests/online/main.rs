@@ -20,4 +20,5 @@ mod server;
 mod sheet;
 mod ui;
 mod unfinished;
+mod uninstall;
 mod wording;
