@@ -132,6 +132,8 @@
   - run: host enrol --ssh root@n4 --allow-host-edits --heartbeat 5 --package pvecm-agent.deb
   - kubectl: wait pvehost/n4 --for=jsonpath={.status.guests[0]}=401 --timeout=90s
   - run: node add root@n4 --with-guests --package pvecm-agent.deb --yes
+  # This fails if the option has outlasted its command.
+  - kubectl: 'patch pvehost/n4 --dry-run=server --type=json --patch=[{"op":"test","path":"/spec/importGuests","value":null}]'
 
 - name: qdevice-add
   short: true

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use pvecm_crds::host::AfterRemoval;
-use pvecm_crds::{PveCluster, PveHostSpec};
+use pvecm_crds::{PveCluster, PveHost};
 
 use super::user::Detail;
 use crate::connection::completion;
+use crate::connection::field_owner::owner;
 use crate::input::{duration, object_name};
 
 /// What has made an edit. That decides how its plan is shown, and whether a blocked one is stored.
@@ -81,23 +82,42 @@ pub struct HostFields {
     pub need: HostNeed,
 }
 
-/// What a change of the cluster needs from the spec of a `PveHost`.
+/// What a change of the cluster needs from the spec of a `PveHost`. A command also states what its
+/// missing options mean, so that those of an earlier command do not apply.
 #[derive(Debug, Clone)]
 pub enum HostNeed {
     /// The host joins with its guests.
     ImportGuests,
+    /// The host joins only if it has no guests.
+    NoGuests,
     /// The host leaves with its guests, and may keep sharing these storages.
     LiveAlone(Vec<String>),
+    /// The host leaves as an empty host.
+    PutAway,
 }
 
 impl HostNeed {
-    pub fn write(&self, spec: &mut PveHostSpec) {
+    /// A missing option resets no field that another tool, such as Flux, manages.
+    pub fn write(&self, host: &mut PveHost) {
+        let [owns_import, owns_removal, owns_storages] =
+            ["importGuests", "afterRemoval", "sharedStorages"]
+                .map(|field| owner(&*host, &["spec", field]).is_none());
+        let spec = &mut host.spec;
         match self {
             Self::ImportGuests => spec.import_guests = true,
+            Self::NoGuests => spec.import_guests &= !owns_import,
             Self::LiveAlone(storages) => {
                 spec.after_removal = AfterRemoval::LiveAlone;
-                if !storages.is_empty() {
+                if owns_storages || !storages.is_empty() {
                     spec.shared_storages.clone_from(storages);
+                }
+            }
+            Self::PutAway => {
+                if owns_removal {
+                    spec.after_removal = AfterRemoval::PutAway;
+                }
+                if owns_storages {
+                    spec.shared_storages.clear();
                 }
             }
         }
@@ -106,6 +126,8 @@ impl HostNeed {
     /// The fields for a user who edits the `PveHost`.
     pub fn as_yaml(&self) -> String {
         match self {
+            Self::NoGuests => "`importGuests: false`".to_owned(),
+            Self::PutAway => "`afterRemoval: PutAway`".to_owned(),
             Self::ImportGuests => "`importGuests: true`".to_owned(),
             Self::LiveAlone(storages) if storages.is_empty() => {
                 "`afterRemoval: LiveAlone`".to_owned()

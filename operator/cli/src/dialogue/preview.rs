@@ -214,7 +214,7 @@ fn describe_edit(
 /// The snapshot lacks a host that leaves the spec before the cluster has claimed it.
 fn assume(snapshot: &mut ClusterSnapshot, assumed: &HostFields) {
     if let Some(host) = snapshot.hosts.values_mut().find(|host| host.name_any() == assumed.host) {
-        assumed.need.write(&mut host.spec);
+        assumed.need.write(host);
     }
 }
 

@@ -84,3 +84,28 @@ fn a_printed_spec_comes_with_the_fields_that_the_host_needs() {
     let note = "first set `afterRemoval: LiveAlone` in the spec of the PveHost n3";
     assert!(output.stderr.contains(note), "{output:?}");
 }
+
+#[test]
+fn a_removal_does_not_use_the_options_of_an_earlier_one() {
+    let remove = |flags: &str| {
+        let mut objects = objects();
+        objects[3]["spec"] = json!({"afterRemoval": "LiveAlone", "sharedStorages": ["nas"]});
+        objects[3]["status"]["sharedStorages"] = json!(["nas"]);
+        dry_run_with(objects, &format!("node remove n3 {flags}"))
+    };
+    for (flags, obstacle) in [("", "300"), ("--standalone", "--share-storage nas")] {
+        let output = remove(flags);
+        assert_eq!(output.code, Some(1), "{output:?}");
+        assert!(output.words().contains(obstacle), "{output:?}");
+    }
+    assert_eq!(remove("--standalone --share-storage nas").code, Some(0));
+}
+
+#[test]
+fn a_join_does_not_use_the_option_of_an_earlier_one() {
+    let mut objects = objects();
+    objects[4]["spec"] = json!({"importGuests": true});
+    let output = dry_run_with(objects, "node add n4");
+    assert_eq!(output.code, Some(1), "{output:?}");
+    assert!(output.words().contains("--with-guests"), "{output:?}");
+}

@@ -40,11 +40,15 @@ pub async fn request(
     };
     note_unknown_storages(snapshot, storages);
     user::require_consent(is_agreed, &question)?;
-    for host in &hosts {
-        keep_guests(editor, host, storages).await?;
-    }
     // A second run finds the dissolution requested, and a PveCluster that is being deleted takes no edit.
     let is_deleted = snapshot.cluster.metadata.deletion_timestamp.is_some();
+    for host in &hosts {
+        let has_begun = is_deleted || spec.nodes.iter().all(|node| node.host() != *host);
+        // A second run without the option goes on with the storages of the first.
+        let stored = snapshot.hosts.values().find(|it| it.name_any() == *host);
+        let kept = stored.filter(|_| has_begun && storages.is_empty());
+        keep_guests(editor, host, kept.map_or(storages, |it| &it.spec.shared_storages)).await?;
+    }
     if are_all && is_deleted && spec.deletion_policy == DeletionPolicy::Dissolve {
         return Ok(());
     }

@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 use crate::connection::Connection;
 use crate::connection::field_owner::{own_patch, owner};
 use crate::dialogue::editor::Editor;
-use crate::dialogue::flags::{ApplyFlags, HostFields};
+use crate::dialogue::flags::{ApplyFlags, HostFields, HostNeed};
 use crate::dialogue::{user, wait};
 use crate::exit::{Refusal, Verdict, refuse};
 use crate::output::{self, command_line};
@@ -222,13 +222,21 @@ pub async fn propose_with_fields(
     flags: &ApplyFlags,
     edit: impl Fn(&mut PveClusterSpec, &live::ClusterSnapshot) -> anyhow::Result<()>,
 ) -> anyhow::Result<Verdict> {
+    let is_met = |mut host: PveHost| {
+        let stored = host.spec.clone();
+        needed.need.write(&mut host);
+        host.spec == stored
+    };
+    if read(editor, &needed.host).await?.is_none_or(is_met) {
+        return Box::pin(editor.propose(flags, edit)).await;
+    }
     if flags.dry_run {
         return Box::pin(editor.propose(&flags.assuming(needed), edit)).await;
     }
     let HostFields { host: name, need } = &needed;
     let generation = async || anyhow::Ok(editor.cluster().await?.metadata.generation);
     let before = generation().await?;
-    let old = set(editor, name, |spec| need.write(spec)).await?;
+    let old = set(editor, name, |host| need.write(host)).await?;
     let result = Box::pin(editor.propose(flags, edit)).await;
     if !matches!(result, Ok(Verdict::Fine)) && generation().await? == before {
         patch(editor, name, &old).await?;
@@ -236,19 +244,35 @@ pub async fn propose_with_fields(
     result
 }
 
+/// Resets the fields that a finished join or separation has used, so that they apply to no later
+/// edit of the cluster's spec.
+pub async fn reset_options(editor: &Editor, name: &str) -> anyhow::Result<()> {
+    let reset = |host: &mut PveHost| {
+        HostNeed::NoGuests.write(host);
+        HostNeed::PutAway.write(host);
+        if owner(&*host, &["spec", "acceptedLosses"]).is_none() {
+            host.spec.accepted_losses.clear();
+        }
+    };
+    set(editor, name, reset).await.map(drop)
+}
+
+/// Reads a `PveHost` of the cluster's namespace.
+pub async fn read(editor: &Editor, name: &str) -> anyhow::Result<Option<PveHost>> {
+    live::get(&Api::namespaced(editor.client.clone(), &editor.namespace), name).await
+}
+
 /// Edits the spec of a `PveHost`, unless another tool manages one of the fields that change. Returns
 /// the patch that takes the edit back.
 pub async fn set(
     editor: &Editor,
     name: &str,
-    edit: impl FnOnce(&mut PveHostSpec),
+    edit: impl FnOnce(&mut PveHost),
 ) -> anyhow::Result<Fields> {
-    let api = Api::namespaced(editor.client.clone(), &editor.namespace);
-    let host: PveHost =
-        live::get(&api, name).await?.with_context(|| format!("there is no PveHost {name}"))?;
-    let mut edited = host.spec.clone();
+    let host = read(editor, name).await?.with_context(|| format!("there is no PveHost {name}"))?;
+    let mut edited = host.clone();
     edit(&mut edited);
-    let fields = merge_patch(&host.spec, &edited)?;
+    let fields = merge_patch(&host.spec, &edited.spec)?;
     for (key, value) in &fields {
         if let Some(owner) = owner(&host, &["spec", key]) {
             bail!(
@@ -257,7 +281,7 @@ pub async fn set(
         }
     }
     patch(editor, name, &fields).await?;
-    Ok(merge_patch(&edited, &host.spec)?)
+    Ok(merge_patch(&edited.spec, &host.spec)?)
 }
 
 /// The fields of a merge patch. A null removes its field.
@@ -274,7 +298,42 @@ fn merge_patch(from: &PveHostSpec, to: &PveHostSpec) -> serde_json::Result<Field
 }
 
 async fn patch(editor: &Editor, name: &str, fields: &Fields) -> anyhow::Result<()> {
+    if fields.is_empty() {
+        return Ok(());
+    }
     let api: Api<PveHost> = Api::namespaced(editor.client.clone(), &editor.namespace);
     let patched = api.patch(name, &own_patch(), &Patch::Merge(json!({"spec": fields}))).await;
     patched.with_context(|| format!("cannot edit the PveHost {name}")).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake;
+
+    /// The patches that reset the options of a host with these field managers.
+    async fn patches(spec: Value, managed_fields: Value) -> Vec<Value> {
+        let metadata = json!({"name": "n2", "namespace": "pve", "managedFields": managed_fields});
+        let host = json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+                          "metadata": metadata, "spec": spec});
+        let server = fake::server(&[host]);
+        let editor =
+            Editor { client: fake::client(&server), namespace: "pve".into(), name: "prod".into() };
+        reset_options(&editor, "n2").await.unwrap();
+        let writes = server.lock().unwrap().writes.clone();
+        writes.into_iter().map(|(_, body)| body["spec"].clone()).collect()
+    }
+
+    #[tokio::test]
+    async fn used_options_are_reset_unless_another_tool_manages_them() {
+        let used = json!({"afterRemoval": "LiveAlone", "sharedStorages": ["nas"],
+                          "importGuests": true, "acceptedLosses": ["alias/web"]});
+        let reset = json!({"afterRemoval": "PutAway", "sharedStorages": null,
+                           "importGuests": null, "acceptedLosses": null});
+        assert_eq!(patches(used.clone(), json!([])).await, [reset]);
+        let fields = json!({"f:afterRemoval": {}, "f:sharedStorages": {}, "f:importGuests": {},
+                            "f:acceptedLosses": {}});
+        let flux = json!({"manager": "flux", "operation": "Apply", "fieldsV1": {"f:spec": fields}});
+        assert!(patches(used, json!([flux])).await.is_empty());
+    }
 }

@@ -23,7 +23,7 @@ use crate::dialogue::user;
 use crate::exit::{Refusal, Verdict};
 use crate::output;
 use crate::provision::ssh::{Destination, Facts};
-use crate::source::live::{ClusterSnapshot, is_connected, node_name};
+use crate::source::live::{self, ClusterSnapshot, is_connected, node_name};
 
 /// The `node` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -115,9 +115,6 @@ impl Command {
             }
             Self::Remove { node, dead, standalone, share_storage, flags } => {
                 let editor = open(flags, dead.is_some() || *standalone).await?;
-                if Earlier::is_repeated(&editor.cluster().await?) {
-                    return editor.propose(&flags.apply, |_, _| Ok(())).await;
-                }
                 let storages = standalone.then_some(share_storage.as_slice());
                 Box::pin(remove(&editor, node, storages, dead.as_deref(), flags)).await
             }
@@ -147,12 +144,19 @@ async fn add(
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
     let edit = |spec: &mut PveClusterSpec, _: &ClusterSnapshot| with(spec, host, name);
-    let result = if with_guests {
-        let needed = HostFields { host: host.name_any(), need: HostNeed::ImportGuests };
-        Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
-    } else {
+    let is_listed =
+        editor.cluster().await?.spec.nodes.iter().any(|it| it.host() == host.name_any());
+    // The join of a listed host may be under way, and needs the option with which it has begun.
+    let result = if is_listed && !with_guests {
         editor.propose(&flags.apply, edit).await
+    } else {
+        let need = if with_guests { HostNeed::ImportGuests } else { HostNeed::NoGuests };
+        let needed = HostFields { host: host.name_any(), need };
+        Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
     };
+    if matches!(result, Ok(Verdict::Fine)) && !flags.apply.dry_run {
+        hosts::reset_options(editor, &host.name_any()).await?;
+    }
     let is_claimed = host.status.as_ref().is_some_and(|status| status.cluster.is_some());
     if !is_claimed && result.as_ref().is_err_and(anyhow::Error::is::<Refusal>) {
         let name = host.name_any();
@@ -275,6 +279,24 @@ async fn remove(
     dead: Option<&str>,
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
+    let verdict = if Earlier::is_repeated(&editor.cluster().await?) {
+        editor.propose(&flags.apply, |_, _| Ok(())).await?
+    } else {
+        Box::pin(propose_removal(editor, node, standalone, dead, flags)).await?
+    };
+    if standalone.is_some() && verdict == Verdict::Fine && !flags.apply.dry_run {
+        end_separation(editor, node).await?;
+    }
+    Ok(verdict)
+}
+
+async fn propose_removal(
+    editor: &Editor,
+    node: &str,
+    standalone: Option<&[String]>,
+    dead: Option<&str>,
+    flags: &EditFlags,
+) -> anyhow::Result<Verdict> {
     let host = leaving_host(editor, node).await?;
     let snapshot = editor.snapshot().await?;
     let is_off = |host: &PveHost| {
@@ -306,14 +328,20 @@ async fn remove(
         without(spec, node);
         Ok(())
     };
-    match standalone {
-        Some(storages) => {
-            note_unknown_storages(&snapshot, storages);
-            let needed = HostFields { host, need: HostNeed::LiveAlone(storages.to_vec()) };
-            Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
-        }
-        None => editor.propose(&flags.apply, edit).await,
+    note_unknown_storages(&snapshot, standalone.unwrap_or_default());
+    let need = standalone.map_or(HostNeed::PutAway, |it| HostNeed::LiveAlone(it.to_vec()));
+    Box::pin(hosts::propose_with_fields(editor, HostFields { host, need }, &flags.apply, edit))
+        .await
+}
+
+/// A host that its cluster still claims has not finished its separation, which needs the options.
+async fn end_separation(editor: &Editor, node: &str) -> anyhow::Result<()> {
+    let name = live::host_name(&editor.client, &editor.namespace, node).await?;
+    let status = hosts::read(editor, &name).await?.and_then(|host| host.status);
+    if status.is_some_and(|status| status.cluster.is_none()) {
+        hosts::reset_options(editor, &name).await?;
     }
+    Ok(())
 }
 
 async fn leaving_host(editor: &Editor, node: &str) -> anyhow::Result<String> {
@@ -349,7 +377,7 @@ pub fn note_unknown_storages(snapshot: &ClusterSnapshot, storages: &[String]) {
 /// Makes a host keep its guests when it leaves its cluster.
 pub async fn keep_guests(editor: &Editor, host: &str, storages: &[String]) -> anyhow::Result<()> {
     let need = HostNeed::LiveAlone(storages.to_vec());
-    hosts::set(editor, host, |spec| need.write(spec)).await.map(drop)
+    hosts::set(editor, host, |host| need.write(host)).await.map(drop)
 }
 
 /// A host's entry in `spec.nodes`.
