@@ -241,8 +241,9 @@ fn loses_two(reader: &mut Reader<'_>) -> Result<()> {
         wait_standalone(lab, name)?;
     }
     reader.types("host back n2")?;
+    ask(lab, &["node", "add", "n2", "--yes"])?;
     wait_votes(&lab.host("n1")?, (2, 2))?;
-    ask(lab, &["host", "back", "n3"])?;
+    crate::recovery::take_back(lab, "n3")?;
     wait_three_members(lab)
 }
 

@@ -49,7 +49,7 @@ fn one_survivor_of_three_recovers_and_the_dead_nodes_rejoin_later() -> Result<()
     }
     undisturbed_but_for(&lab, "n1", back, &[])?;
     for name in ["n2", "n3"] {
-        ask(&lab, &["host", "back", name])?;
+        take_back(&lab, name)?;
     }
     wait_until(2 * LONG, "all three to be members again", || match votes(&n1) {
         Some((3, 3)) => Ok(()),
@@ -63,6 +63,12 @@ fn one_survivor_of_three_recovers_and_the_dead_nodes_rejoin_later() -> Result<()
     let lost = record(&lab, "n1")?.quorum_gaps(back, now_ms());
     ensure!(lost.is_empty(), "n1 lost quorum again: {lost:?}");
     Ok(())
+}
+
+/// Lets a machine join again that a recovery has removed.
+pub(crate) fn take_back(lab: &Lab, name: &str) -> Result<()> {
+    ask(lab, &["host", "back", name])?;
+    ask(lab, &["node", "add", name, "--yes"]).map(drop)
 }
 
 /// n2 boots while the recovery waits for approval. It rejoins, and the recovery must not run.
@@ -117,6 +123,12 @@ fn recovers(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     let line = ["--survivors", "n1", "--dead", "n2,n3", "--yes-they-are-off", "n2,n3"];
     println!("{}", ask(lab, &[&["recover", CLUSTER][..], &line, &WHY].concat())?);
     wait_votes(n1, (1, 1))?;
+    let cluster = get(lab, &["pvecluster", CLUSTER])?;
+    let nodes = &cluster["spec"]["nodes"];
+    ensure!(nodes.as_array().is_some_and(|it| it.len() == 1), "the spec still has {nodes}");
+    let generation = &cluster["metadata"]["generation"];
+    let observed = format!("--for=jsonpath={{.status.observedGeneration}}={generation}");
+    kubectl(lab, &["wait", "pvecluster", CLUSTER, &observed, "--timeout=60s"])?;
     println!("quorate alone: {:.1} s", clock.elapsed().as_secs_f64());
     // The authkey rotation needs its own approval, because it is riskier than the spec's
     // `maxRisk: Live` allows.
@@ -128,7 +140,9 @@ fn recovers(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     ask(lab, &["approve", CLUSTER])?;
     wait_until(LONG, "every change to have ended", || {
         let all = changes(lab).map_err(|error| format!("{error:#}"))?;
-        let outcomes: Vec<_> = all.iter().map(|change| &change["status"]["outcome"]).collect();
+        let mut outcomes: Vec<_> = all.iter().map(|change| &change["status"]["outcome"]).collect();
+        // The edit of the spec replaces a rotation that was planned before it.
+        outcomes.retain(|outcome| *outcome != "Superseded");
         let is_done = outcomes.iter().all(|outcome| outcome.is_string())
             && outcomes.ends_with(&[&json!("Succeeded"), &json!("Succeeded")]);
         if is_done { Ok(()) } else { Err(format!("{outcomes:?}")) }

@@ -27,6 +27,8 @@ pub struct Server {
     pub deleted: Vec<String>,
     /// The number of writes that will fail with a conflict.
     pub conflicts: u32,
+    /// With it, a change ends as soon as it is approved, and an applied spec is stored.
+    pub outcome_of_approval: Option<Value>,
 }
 
 /// A server that a client and a test share.
@@ -72,7 +74,23 @@ impl Server {
             self.deleted.push(path.to_owned());
         } else if head.method != Method::GET {
             let query = head.uri.query().unwrap_or_default().to_owned();
-            self.writes.push((query, serde_json::from_slice(body).unwrap()));
+            let body: Value = serde_json::from_slice(body).unwrap();
+            let is_dry_run = query.contains("dryRun");
+            self.writes.push((query, body.clone()));
+            if let (Some(outcome), Some(stored)) =
+                (&self.outcome_of_approval, self.objects.get_mut(path))
+            {
+                let mut object = stored.clone();
+                if body["spec"]["approved"] == true {
+                    object["status"]["outcome"] = outcome.clone();
+                } else if body["kind"] == "PveCluster" {
+                    object["spec"] = body["spec"].clone();
+                }
+                if !is_dry_run {
+                    stored.clone_from(&object);
+                }
+                return (200, object);
+            }
         } else if let Some(kind) = LISTS.iter().find(|(plural, _)| path.ends_with(plural)) {
             let below = self.objects.iter().filter(|(at, _)| at.starts_with(path));
             let items: Vec<_> = below.map(|(_, object)| object.clone()).collect();

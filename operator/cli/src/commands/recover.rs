@@ -2,31 +2,39 @@
 //! powered off.
 //!
 //! The command asks for confirmation, declares the nodes dead, waits for the operator's plan, shows
-//! it and approves it. `host dead`, `plan` and `approve` can do the same. The operator and the
+//! it and approves it. Once it has succeeded, the dead nodes leave the spec. The operator and the
 //! agents decide whether the recovery is safe.
 
 use std::collections::BTreeSet;
 
+use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
 use kube::{Client, ResourceExt as _};
 use pvecm_core::conf::quorum::is_quorate;
 use pvecm_core::conf::{Config, Quorum};
 use pvecm_core::situation::desired::DesiredCluster;
+use pvecm_crds::change::Outcome;
 use pvecm_crds::condition::kind;
 use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveChange, PveHost, convert};
 
 use super::approve;
+use super::spec::nodes::without;
 use crate::commands::host::absence::{self, POWER_OFF, Statement};
 use crate::connection::{Connection, completion};
 use crate::dialogue::approval;
-use crate::dialogue::follower::Follower;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::user::{self, Detail};
 use crate::exit::{Verdict, refuse};
 use crate::input::duration;
-use crate::output;
+use crate::output::{self, interruption, terms};
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
+
+/// A witness may return unchanged, and should then get its QDevice back.
+const WITNESS_AWAY_FOR: SignedDuration = SignedDuration::from_hours(1);
+const WITHDRAW: &str = "withdraw the declarations with `kubectl pvecm host back NAME`";
 
 /// The arguments of `recover`.
 #[derive(Debug, Clone, clap::Args)]
@@ -44,13 +52,13 @@ pub struct Args {
     /// How you know that they are powered off, such as "fire in room 2".
     #[arg(long, value_name = "TEXT")]
     because: String,
-    /// How long the declarations are valid.
-    #[arg(long = "for", default_value = "1h", value_name = "DURATION", value_parser = duration::parse)]
-    holds: SignedDuration,
+    /// How long the declarations are valid [default: until withdrawn, and 1h for a witness].
+    #[arg(long = "for", value_name = "DURATION", value_parser = duration::parse)]
+    holds: Option<SignedDuration>,
     /// For scripts: repeat the dead nodes here to skip all prompts.
     #[arg(long, value_name = "NODES", value_delimiter = ',')]
     yes_they_are_off: Option<Vec<String>>,
-    /// How long to wait for the plan.
+    /// How long to wait for the plan, and then for the recovery.
     #[arg(long, default_value = "2m", value_name = "DURATION", value_parser = duration::parse)]
     timeout: SignedDuration,
 }
@@ -67,14 +75,15 @@ async fn recover(client: &Client, namespace: &str, args: &Args) -> anyhow::Resul
     check(args, &snapshot, &desired)?;
     output::say(split_brain_risk(args, &snapshot, &quorum(&snapshot)))?;
     confirm_powered_off(args)?;
-    let mut follower = Follower::new(client, namespace, &args.cluster, args.timeout.unsigned_abs());
+    let editor =
+        Editor { client: client.clone(), namespace: namespace.into(), name: args.cluster.clone() };
+    let mut follower = editor.follower(args.timeout.unsigned_abs());
     for name in &args.dead {
-        // A witness (QNetd host) may return unchanged, so it is declared away and not dead.
-        let (host, kind) = match host_of(&desired, name) {
-            Some(host) => (host, AbsenceKind::Dead),
-            None => (name.clone(), AbsenceKind::Away),
+        let (host, kind, holds) = match host_of(&desired, name) {
+            Some(host) => (host, AbsenceKind::Dead, args.holds),
+            None => (name.clone(), AbsenceKind::Away, args.holds.or(Some(WITNESS_AWAY_FOR))),
         };
-        let statement = Statement { kind, because: args.because.clone(), holds: Some(args.holds) };
+        let statement = Statement { kind, because: args.because.clone(), holds };
         let declare =
             || absence::set(client, namespace, &host, Some(statement.clone()), Timestamp::now());
         follower.retry(declare).await?;
@@ -84,12 +93,52 @@ async fn recover(client: &Client, namespace: &str, args: &Args) -> anyhow::Resul
         if let Some(change) = snapshot.open().filter(|it| approval::removes_dead_nodes(it)) {
             confirm_plan(args, &snapshot, change)?;
             let name = change.name_any();
-            return follower.retry(|| approve::approve(client, namespace, &name)).await;
+            follower.retry(|| approve::approve(client, namespace, &name)).await?;
+            return Box::pin(remove_from_spec(&editor, args, &name)).await.map(|()| Verdict::Fine);
         }
     }
     let report = snapshot.cluster.status.as_ref().and_then(|status| status.plan.as_ref());
     let why = report.map_or("pvecm-operator has not answered", |plan| plan.sentence.as_str());
-    refuse!("no recovery was planned: {why}")
+    refuse!("no recovery was planned: {why}. To give up, {WITHDRAW}")
+}
+
+/// Takes the dead nodes out of the spec once their recovery has succeeded. Had they left it before
+/// a recovery that fails, they would be removed from the cluster when they return.
+async fn remove_from_spec(editor: &Editor, args: &Args, change: &str) -> anyhow::Result<()> {
+    let Editor { name, namespace, .. } = editor;
+    let by_hand = format!("delete the dead nodes with `kubectl pvecm edit {name} -n {namespace}`");
+    let watch = format!("`kubectl pvecm status {name} -n {namespace} --watch`");
+    interruption::leaves(format!("the recovery goes on. Afterwards, {by_hand}"));
+    let mut follower = editor.follower(args.timeout.unsigned_abs());
+    let snapshot = loop {
+        let Some(snapshot) = follower.next_snapshot().await? else {
+            refuse!("{change} has not ended; follow it with {watch}, and then {by_hand}");
+        };
+        let recovery = snapshot.changes.iter().find(|it| it.name_any() == change);
+        match recovery.and_then(PveChange::outcome) {
+            Some(Outcome::Succeeded) => break snapshot,
+            Some(other) => refuse!("{change} has ended: {}; run {watch}", terms::outcome(other)),
+            None => {}
+        }
+    };
+    let nodes = snapshot.cluster.spec.nodes.iter().map(|node| node.name.as_str());
+    let dead: Vec<&str> = nodes.filter(|node| args.dead.iter().any(|it| it == node)).collect();
+    let names = dead.join(", ");
+    if let Some(manager) = foreign_managers(&snapshot.cluster).first() {
+        return output::say(format!(
+            "{name} has quorum again. {manager} manages its spec, so delete {names} from `nodes` there."
+        ));
+    }
+    let stored = editor.store(&snapshot, |spec| {
+        for node in &dead {
+            without(spec, node);
+        }
+        Ok(())
+    });
+    stored.await.with_context(|| format!("{name} has quorum again, but you must {by_hand}"))?;
+    output::say(format!(
+        "{name} has quorum again, and no longer lists {names}. For the next steps, run {watch}."
+    ))
 }
 
 /// Runs the checks that the plugin can make itself. The operator makes the rest.
@@ -250,8 +299,7 @@ fn confirm_plan(args: &Args, snapshot: &ClusterSnapshot, change: &PveChange) -> 
         && user::confirm_by_word(&question, &args.cluster)? != Some(true)
     {
         refuse!(
-            "not approved; withdraw the declarations with `kubectl pvecm host back NAME`, or approve \
-             the plan with `{}`",
+            "not approved; {WITHDRAW}, or approve the plan with `{}`",
             plan::approve_command(change)
         );
     }
@@ -307,23 +355,50 @@ mod tests {
         args: &Args,
         answers: &[&str],
     ) -> (Verdict, Vec<user::Question>, Vec<Value>) {
+        said_if(Outcome::Succeeded, objects, args, answers).await
+    }
+
+    /// The same for a recovery that ends with this outcome.
+    async fn said_if(
+        outcome: Outcome,
+        objects: &[Value],
+        args: &Args,
+        answers: &[&str],
+    ) -> (Verdict, Vec<user::Question>, Vec<Value>) {
         let server = server(objects);
+        server.lock().unwrap().outcome_of_approval = Some(json!(outcome));
         let (result, asked) =
             Box::pin(user::tests::replying(answers, recover(&client(&server), "pve", args))).await;
         let verdict = crate::exit::settle(result).unwrap();
         let writes = server.lock().unwrap().writes.clone();
-        (verdict, asked, writes.into_iter().map(|(_, body)| body["spec"].clone()).collect())
+        let stored = writes.into_iter().filter(|(query, _)| !query.contains("dryRun"));
+        let specs = stored.filter_map(|(_, body)| body.get("spec").cloned());
+        (verdict, asked, specs.collect())
     }
 
     #[tokio::test]
     async fn confirms_and_declares_each_dead_node_before_approving() {
         let (verdict, asked, written) = said(&lost(), &args(&WORDS), &["n2", "n3", "prod"]).await;
-        assert_eq!((verdict, asked.len(), written.len()), (Verdict::Fine, 3, 3));
+        assert_eq!((verdict, asked.len(), written.len()), (Verdict::Fine, 3, 4));
         for stated in &written[..2] {
             assert_eq!(stated["absence"]["kind"], "Dead");
-            assert!(stated["absence"]["until"].is_string(), "{stated}");
+            assert!(stated["absence"]["until"].is_null(), "{stated}");
         }
         assert_eq!(written[2], json!({"approved": true}));
+        assert_eq!(written[3]["nodes"], json!([{"name": "n1"}]));
+    }
+
+    #[tokio::test]
+    async fn the_dead_nodes_stay_in_the_spec_after_a_rollback_or_if_flux_manages_it() {
+        let answers = ["n2", "n3", "prod"];
+        let (verdict, _, written) =
+            said_if(Outcome::RolledBack, &lost(), &args(&WORDS), &answers).await;
+        assert_eq!((verdict, written.len()), (Verdict::Findings, 3));
+        let mut from_git = lost();
+        from_git[0]["metadata"]["managedFields"] =
+            json!([{"manager": "flux", "operation": "Apply", "fieldsV1": {"f:spec": {}}}]);
+        let (verdict, _, written) = said(&from_git, &args(&WORDS), &answers).await;
+        assert_eq!((verdict, written.len()), (Verdict::Fine, 3));
     }
 
     #[tokio::test]
@@ -336,7 +411,7 @@ mod tests {
         assert_eq!((verdict, written.len()), (Verdict::Findings, 2), "declared, but not approved");
         let named = |names| args(&[&WORDS[..], &["--yes-they-are-off", names]].concat());
         let (verdict, asked, written) = said(&lost(), &named("n3,n2"), &[]).await;
-        assert_eq!((verdict, asked.len(), written.len()), (Verdict::Fine, 0, 3));
+        assert_eq!((verdict, asked.len(), written.len()), (Verdict::Fine, 0, 4));
         let (verdict, _, written) = said(&lost(), &named("n2"), &[]).await;
         assert_eq!((verdict, written.len()), (Verdict::Findings, 0));
     }
@@ -386,6 +461,7 @@ mod tests {
         assert_eq!((verdict, asked.len()), (Verdict::Fine, 3));
         let kinds: Vec<_> = written[..2].iter().map(|spec| &spec["absence"]["kind"]).collect();
         assert_eq!(kinds, ["Dead", "Away"]);
+        assert!(written[1]["absence"]["until"].is_string(), "{written:?}");
         let mut connected = lost_with_witness();
         connected[3]["status"] = host("w1", true)["status"].clone();
         let (verdict, _, written) = said(&connected, &words("n2,w1"), &answers).await;

@@ -1,5 +1,6 @@
 //! The commands that follow a cluster outlast an outage of the API server.
 
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::{Value, json};
@@ -15,13 +16,20 @@ const CHANGE: usize = 1;
 /// That request fails, and the next is refused, because the server does not know its roles yet.
 /// Also returns the requests that were answered.
 fn run(objects: &[Value], command: &str, restart_at: usize) -> (Output, Vec<Request>) {
-    let objects = objects.to_vec();
+    let objects = Mutex::new(objects.to_vec());
     let count = AtomicUsize::new(0);
     let server = Server::start(move |request| {
         match count.fetch_add(1, Ordering::Relaxed).checked_sub(restart_at) {
             Some(0) => failure(500, "InternalError", "shutting down"),
             Some(1) => failure(403, "Forbidden", "no roles yet"),
-            _ => look_up(&request.path, &objects),
+            _ => {
+                let mut objects = objects.lock().unwrap();
+                // `recover` waits for the end of its change.
+                if is_approval(request) && objects[CHANGE]["spec"]["plan"]["risk"] == "Recovery" {
+                    objects[CHANGE]["status"]["outcome"] = json!("Succeeded");
+                }
+                look_up(&request.path, &objects)
+            }
         }
     });
     let output = Plugin::new(&server.url()).run(command);
@@ -76,6 +84,9 @@ fn repair_goes_on_after_a_restart() {
 fn recover_goes_on_after_a_restart() {
     let mut objects = fixture::objects(3, 2);
     objects[CLUSTER]["status"]["conditions"] = json!([]);
+    // The server stores no spec, and `recover` edits none that Flux manages.
+    objects[CLUSTER]["metadata"]["managedFields"] =
+        json!([{"manager": "flux", "operation": "Apply", "fieldsV1": {"f:spec": {}}}]);
     objects[CHANGE]["spec"]["plan"]["risk"] = json!("Recovery");
     for host in &mut objects[3..] {
         host["status"]["conditions"] = json!([]);
