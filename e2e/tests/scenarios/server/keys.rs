@@ -21,6 +21,7 @@ fn a_confined_server_accepts_no_earlier_credential_after_new_keys() -> Result<()
     n2.sh("dpkg-deb --contents /var/lib/pvecm-agent/pvecm-server.deb > files
            grep bin/kube-apiserver files && ! grep -e /var/ -e /etc/ files")?;
     a_foreign_token_is_listed_and_revoked(&n1)?;
+    a_revoked_login_stays_revoked_after_a_restore(&n1)?;
     new_keys_end_every_credential(&lab)?;
     ports::a_purge_lists_the_firewall_rules(&n1)
 }
@@ -58,10 +59,7 @@ fn one_request_for_each_credential(server: &Host<'_>, other: &Host<'_>) -> Resul
          kubectl --kubeconfig alice config set-cluster pvecm-server --certificate-authority {PKI}/ca.crt"
     ))?;
     let link = new_link(server)?;
-    let login = server.sh(&format!(
-        "kubectl get secret -n kube-system bootstrap-token-{} -o jsonpath={{.data.login}} | base64 -d",
-        &link[..6]
-    ))?;
+    let login = login_behind(server, &link)?;
     let host = other.sh("cat /var/lib/pvecm-agent/token")?;
     let unused_enrolment = server.sh("kubectl pvecm host enrol n9 | sed -n 's/^token: //p'")?;
     let tokens = [link, login, host, unused_enrolment, bootstrap_token(server, "script")?];
@@ -78,6 +76,25 @@ fn a_foreign_token_is_listed_and_revoked(server: &Host<'_>) -> Result<()> {
     // The API server remembers a valid token for ten seconds.
     server.sh(&format!("for _ in $(seq 60); do {request} || break; sleep 1; done"))?;
     refuses(server, &request, "You must be logged in")
+}
+
+fn a_revoked_login_stays_revoked_after_a_restore(server: &Host<'_>) -> Result<()> {
+    let link = new_link(server)?;
+    let requests = [login_behind(server, &link)?, link].map(|token| request_with(&token));
+    for request in &requests {
+        server.sh(request)?;
+    }
+    server.sh("pvecm-server backup before.json.gz; pvecm-server revoke anna
+               pvecm-server restore before.json.gz --yes")?;
+    requests.iter().try_for_each(|request| refuses(server, request, "You must be logged in"))
+}
+
+/// Returns the token that a browser would get for this link.
+fn login_behind(server: &Host<'_>, link: &str) -> Result<String> {
+    server.sh(&format!(
+        "kubectl get secret -n kube-system bootstrap-token-{} -o jsonpath={{.data.login}} | base64 -d",
+        &link[..6]
+    ))
 }
 
 /// Creates a token as Kubernetes documents it. It never expires.

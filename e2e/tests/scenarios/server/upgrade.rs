@@ -140,7 +140,9 @@ fn a_backup_of_the_previous_server_restores_into_the_present_one() -> Result<()>
     restore_on_a_new_machine(&site.lab, &backup)?;
     has_content_of_backup(&server)?;
     site.assert_manages(2)?;
-    browser.is_logged_in_until_revoked(&server)?;
+    let response = browser.send(&server, &format!("GET /status?cluster=pve/{CLUSTER}"))?;
+    ensure!(response.starts_with("HTTP/1.1 401"), "a login has survived the restore: {response}");
+    Browser::log_in(&server, "anna")?.is_logged_in_until_revoked(&server)?;
     site.assert_quorum_was_kept()
 }
 
@@ -206,7 +208,8 @@ fn has_content_of_backup(server: &Host<'_>) -> Result<()> {
     for entry in entries(&stored)? {
         let key = entry["key"].as_str().context("an entry has no key")?;
         let is_kept = kept.iter().any(|own| own["key"] == key);
-        ensure!(is_kept || is_deleted_by_the_api_server(key), "etcd lost {key}");
+        let is_of_login = key.contains("/pvecm-login.");
+        ensure!(is_kept || is_of_login || is_deleted_by_the_api_server(key), "etcd lost {key}");
         let Some(path) = key.strip_prefix("/registry/pvecm.io/") else { continue };
         let value = BASE64_STANDARD.decode(entry["value"].as_str().unwrap_or_default())?;
         let object: Value = serde_json::from_slice(&value)?;

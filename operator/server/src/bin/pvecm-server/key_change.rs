@@ -10,7 +10,7 @@ use etcd_client::{Client, GetOptions};
 use pvecm_server::Pki;
 
 use crate::installation;
-use crate::login_objects::{ACCOUNT_PREFIX, NAMESPACE, TOKEN_PREFIX};
+use crate::login_objects::is_login_key;
 
 /// Has the public key with which the API server last ran. It is in etcd, so that a backup has it too.
 const LAST_KEY: &str = "/pvecm-server/service-accounts.pub";
@@ -51,12 +51,9 @@ async fn delete_outdated(client: &Client) -> Result<()> {
 /// Whether a key of etcd is a bootstrap token, a part of a login, or a copy of the former CA.
 fn is_outdated(key: &str) -> bool {
     match key.split('/').collect::<Vec<_>>()[..] {
-        ["", "registry", "secrets", NAMESPACE, name] => name.starts_with(TOKEN_PREFIX),
-        ["", "registry", "serviceaccounts" | "roles" | "rolebindings", NAMESPACE, name]
-        | ["", "registry", "clusterrolebindings", name] => name.starts_with(ACCOUNT_PREFIX),
         // An enrolment would make its host trust that CA. The controller manager publishes the new one.
         ["", "registry", "configmaps", _, "kube-root-ca.crt"] => true,
-        _ => false,
+        _ => is_login_key(key),
     }
 }
 
@@ -67,6 +64,7 @@ mod tests {
 
     use super::*;
     use crate::archive::Archive;
+    use crate::login_objects::{ACCOUNT_PREFIX, TOKEN_PREFIX};
 
     #[test]
     fn new_keys_outdate_every_object_of_a_login_and_any_bootstrap_token() {

@@ -21,6 +21,16 @@ pub const TOKEN_PREFIX: &str = "bootstrap-token-";
 
 const RBAC: &str = "rbac.authorization.k8s.io/v1";
 
+/// Whether a key of etcd is a part of a login, or any other bootstrap token.
+pub fn is_login_key(key: &str) -> bool {
+    match key.split('/').collect::<Vec<_>>()[..] {
+        ["", "registry", "secrets", NAMESPACE, name] => name.starts_with(TOKEN_PREFIX),
+        ["", "registry", "serviceaccounts" | "roles" | "rolebindings", NAMESPACE, name]
+        | ["", "registry", "clusterrolebindings", name] => name.starts_with(ACCOUNT_PREFIX),
+        _ => false,
+    }
+}
+
 /// The access of one browser.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -13,6 +13,7 @@ use pvecm_server::{Address, Component, Config};
 
 use crate::archive::{Archive, Entry};
 use crate::installation::{self, CONFIG, ETCD_DATA, PKI, RESTORING, RETIRED, SETTINGS, STATE};
+use crate::login_objects::is_login_key;
 use crate::{backup, network, services, status};
 
 /// Holds the files that the last restore has replaced.
@@ -52,6 +53,9 @@ fn describe(archive: &Archive, config: &Config) -> Result<()> {
         archive.count("pveclusters"),
         archive.count("pvehosts"),
     );
+    if config.page.enabled {
+        eprintln!("A restore ends all logins to the web page. `pvecmctl login` prints a new link.");
+    }
     if let Some(Address::Ip(ip)) = config.address
         && !network::addresses()?.iter().any(|address| address.ip == ip)
     {
@@ -95,7 +99,7 @@ fn replace(archive: &Archive, config: &Config) -> Result<()> {
     installation::write(ALLOW_ETCD, b"", 0o644)?;
     services::systemctl("start", &[services::unit(Component::Etcd)])?;
     installation::remove(ALLOW_ETCD)?;
-    installation::with_etcd(async |client| write_all(client, &archive.entries).await)?;
+    installation::with_etcd(async |client| write_all(client, archive).await)?;
     installation::remove(RESTORING)
 }
 
@@ -109,8 +113,13 @@ fn set_aside(directory: &Path, aside: &Path) -> Result<()> {
         .with_context(|| format!("cannot move {} to {}", directory.display(), aside.display()))
 }
 
-async fn write_all(mut client: Client, entries: &[Entry]) -> Result<()> {
-    for Entry { key, value } in entries {
+/// No login is restored. It may have been revoked since, which neither the backup nor a new machine knows.
+fn restored_entries(archive: &Archive) -> impl Iterator<Item = &Entry> {
+    archive.entries.iter().filter(|entry| !is_login_key(&entry.key))
+}
+
+async fn write_all(mut client: Client, archive: &Archive) -> Result<()> {
+    for Entry { key, value } in restored_entries(archive) {
         let written = client.put(key.as_str(), value.as_slice(), None).await;
         written.with_context(|| format!("cannot write {key} to etcd"))?;
     }
@@ -119,7 +128,24 @@ async fn write_all(mut client: Client, entries: &[Entry]) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_compat::{PREVIOUS, stored_path};
+
     use super::*;
+
+    #[test]
+    fn everything_but_the_logins_is_restored() {
+        let bytes = fs::read(stored_path(PREVIOUS, "server/backup.json.gz")).unwrap();
+        let archive = Archive::decode(&bytes).unwrap();
+        let mut left_out: Vec<&str> = archive.entries.iter().map(|it| it.key.as_str()).collect();
+        left_out.retain(|key| restored_entries(&archive).all(|entry| entry.key != *key));
+        let kinds = [
+            "clusterrolebindings",
+            "rolebindings/kube-system",
+            "roles/kube-system",
+            "serviceaccounts/kube-system",
+        ];
+        assert_eq!(left_out, kinds.map(|kind| format!("/registry/{kind}/pvecm-login.w2a8n9.anna")));
+    }
 
     #[test]
     fn a_repeated_restore_keeps_the_original_data() {
