@@ -77,7 +77,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:
+      attestations: write
       contents: write
+      id-token: write
       packages: write
     env:
       GH_TOKEN: ${{ github.token }}
@@ -86,6 +88,10 @@ jobs:
       with:
         name: release
     - run: sha256sum --check SHA256SUMS
+    # Signs with the workflow's identity, so the repository needs no key.
+    - uses: actions/attest-build-provenance@977bb373ede98d70efdf65b84cb5f73e068dcc2a # v3.0.0
+      with:
+        subject-checksums: SHA256SUMS
     - name: Create the release as a draft, unless an earlier attempt has done that
       run: |
         gh release view "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" > /dev/null ||

@@ -81,6 +81,9 @@ pub struct Config {
     pub port: NonZeroU16,
     /// The only address at which other machines can connect. By default, they can at all addresses.
     pub listen_address: Option<IpAddr>,
+    /// pveproxy's `LISTEN_IP`, if the web page follows that. It is no key of the file.
+    #[serde(skip)]
+    pub pveproxy_address: Option<IpAddr>,
     /// More addresses for the API server's certificate.
     #[serde(default)]
     pub extra_addresses: Vec<Address>,
@@ -111,6 +114,7 @@ impl Config {
             address: Some(address),
             port: DEFAULT_PORT,
             listen_address: None,
+            pveproxy_address: None,
             extra_addresses: Vec::new(),
             keep_backups: DEFAULT_BACKUPS,
             extra_arguments: BTreeMap::new(),
@@ -150,6 +154,7 @@ impl Config {
 #port: {DEFAULT_PORT}
 
 # Accept connections from other machines only at this IP address, which the hosts must use.
+# Without it, the server follows LISTEN_IP in /etc/default/pveproxy.
 #listenAddress: 192.0.2.1
 
 # More addresses or names for the certificate. It already has all addresses of this machine.
@@ -191,7 +196,14 @@ page:
     /// Returns the name or address at which browsers reach the web page.
     #[must_use]
     pub fn page_host(&self) -> String {
-        self.page.name().map_or_else(|| self.current_address().to_string(), str::to_owned)
+        let address = || self.pveproxy_address.map_or_else(|| self.current_address(), Address::Ip);
+        self.page.name().map_or_else(|| address().to_string(), str::to_owned)
+    }
+
+    /// Returns the only address at which the web page listens, if it has one.
+    #[must_use]
+    pub fn page_listen_address(&self) -> Option<IpAddr> {
+        self.pveproxy_address.or(self.listen_address)
     }
 
     /// Returns the URL of the web page, if it is switched on.

@@ -15,7 +15,7 @@ pub fn the_installation_names_a_taken_port(node: &Host<'_>) -> Result<()> {
     node.sh(&format!("echo LISTEN_IP={MANAGEMENT} > /etc/default/pveproxy"))?;
     server::upload(node)?;
     let output = node.sh(documented("apt install --yes ./pvecm-server_*.deb")?)?;
-    for phrase in ["port 6443 is in use by sshd", "set `port`", "set listenAddress"] {
+    for phrase in ["port 6443 is in use by sshd", "set `port`"] {
         ensure!(output.contains(phrase), "no `{phrase}` in:\n{output}");
     }
     ensure!(!output.contains("adopt"), "the installation advises a step that fails:\n{output}");
@@ -24,13 +24,25 @@ pub fn the_installation_names_a_taken_port(node: &Host<'_>) -> Result<()> {
 }
 
 pub fn a_confined_server_adopts_the_cluster(node: &Host<'_>, other: &Host<'_>) -> Result<()> {
-    node.sh(&format!(
-        "printf 'port: 7443\\nlistenAddress: {MANAGEMENT}\\n' >> /etc/pvecm-server/config.yaml
-         systemctl restart pvecm-server; pvecm-server status --wait 120 ||
-             {{ journalctl --unit 'pvecm-server*' --lines 60; false; }}"
-    ))?;
+    restart_with(node, "port: 7443")?;
     expect_on(node, "adopt --yes", 0, &["Ready"])?;
     only_an_administrator_at_a_terminal_gets_a_link(node)?;
+    listens_only_at_the_management_address(node, other)?;
+    node.sh("rm /etc/default/pveproxy")?;
+    restart_with(node, &format!("listenAddress: {MANAGEMENT}"))?;
+    listens_only_at_the_management_address(node, other)
+}
+
+fn restart_with(node: &Host<'_>, setting: &str) -> Result<()> {
+    node.sh(&format!(
+        "echo '{setting}' >> /etc/pvecm-server/config.yaml
+         systemctl restart pvecm-server; pvecm-server status --wait 120 ||
+             {{ journalctl --unit 'pvecm-server*' --lines 60; false; }}"
+    ))
+    .map(drop)
+}
+
+fn listens_only_at_the_management_address(node: &Host<'_>, other: &Host<'_>) -> Result<()> {
     let connect = |address, port| format!("timeout 5 bash -c ': < /dev/tcp/{address}/{port}'");
     for port in PORTS {
         other.sh(&connect(MANAGEMENT, port))?;

@@ -1,6 +1,5 @@
 //! `cargo xtask release`: writes every file that a release publishes into one directory.
 
-mod apt;
 mod chart;
 pub mod plugin;
 mod repository;
@@ -65,8 +64,10 @@ pub fn write(args: &Args) -> Result<PathBuf> {
     step("packing the chart", || chart::write(&image_name, &directory))?;
 
     package::build_both(build)?;
-    let debs = [Package::Agent, Package::Server].map(Package::path);
-    step("writing the apt repository", || apt::write(&debs, &directory))?;
+    for package in [Package::Agent, Package::Server].map(Package::path) {
+        let name = package.file_name().context("a package has no file name")?;
+        copy(&package, &directory.join(name))?;
+    }
     plugin::write_for_this_machine(build, &directory)?;
     plugin::write_krew_manifest(&args.repository, &directory)?;
     image::write(build == Build::Release, &image_name, &directory)?;
@@ -152,6 +153,19 @@ mod tests {
         let steps = jobs["publish"]["steps"].to_string();
         let order = ["gh release create", "skopeo copy", "--draft=false"];
         assert!(order.map(|words| steps.find(words).unwrap()).is_sorted(), "{steps}");
+    }
+
+    #[test]
+    fn every_file_is_attested_and_the_manual_trusts_no_unsigned_source() {
+        let publish = &workflow("release")["jobs"]["publish"];
+        let steps = publish["steps"].as_array().unwrap();
+        let attests = |step: &serde_json::Value| step["with"]["subject-checksums"] == "SHA256SUMS";
+        assert!(steps.iter().position(attests).is_some_and(|at| at < steps.len() - 1));
+        for permission in ["attestations", "id-token"] {
+            assert_eq!(publish["permissions"][permission], "write");
+        }
+        let manual = fs::read_to_string(cargo::root().join("operator/docs/install.md")).unwrap();
+        assert!(manual.contains("gh attestation verify") && !manual.contains("trusted=yes"));
     }
 
     #[test]

@@ -21,7 +21,7 @@ pub fn run() -> Result<()> {
     let outside = SocketAddr::new(address, config.port.get());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let listener = runtime.block_on(TcpListener::bind(outside)).with_context(|| {
-        format!("cannot listen on {outside}; correct `listenAddress` in {CONFIG}")
+        format!("cannot listen on {outside}; check `listenAddress` in {CONFIG}, and run `systemctl restart pvecm-server`")
     })?;
     runtime.block_on(serve(listener, (Ipv4Addr::LOCALHOST, outside.port()).into()))
 }

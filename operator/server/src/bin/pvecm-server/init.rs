@@ -9,6 +9,7 @@ use pvecm_server::files::PRIVATE;
 use pvecm_server::{Address, Config, kubeconfig};
 use serde_json::Value;
 
+use crate::confinement::{self, Confinement};
 use crate::installation::{self, ADMIN_KUBECONFIG, CONFIG, SETTINGS, STATE};
 use crate::network::{self, LocalAddress};
 use crate::services;
@@ -32,6 +33,9 @@ pub fn run(starting: bool) -> Result<()> {
     let addresses = network::addresses()?;
     if !Path::new(CONFIG).exists() {
         create_config(&addresses)?;
+    }
+    if starting {
+        follow_pveproxy(&addresses)?;
     }
     let mut config = installation::config()?;
     ensure!(
@@ -58,6 +62,16 @@ pub fn run(starting: bool) -> Result<()> {
         eprintln!("{error:#}. To use this server, run: export KUBECONFIG={ADMIN_KUBECONFIG}");
     }
     Ok(())
+}
+
+fn follow_pveproxy(addresses: &[LocalAddress]) -> Result<()> {
+    installation::remove(confinement::RECORD)?;
+    let own: Vec<_> = addresses.iter().map(|address| address.ip).collect();
+    let pveproxy = Path::new(confinement::PVEPROXY);
+    let Some(found) = Confinement::find(&installation::config()?, pveproxy, &own)? else {
+        return Ok(());
+    };
+    installation::write(confinement::RECORD, &serde_json::to_vec(&found)?, 0o644)
 }
 
 fn is_node() -> bool {

@@ -8,6 +8,8 @@ use std::process::{Command, Stdio};
 use anyhow::{Context as _, Result, ensure};
 use pvecm_server::{Config, Pki, files};
 
+use crate::confinement::{self, Confinement};
+
 pub const SETTINGS: &str = "/etc/pvecm-server";
 pub const CONFIG: &str = "/etc/pvecm-server/config.yaml";
 pub const ADMIN_KUBECONFIG: &str = "/etc/pvecm-server/admin.kubeconfig";
@@ -32,8 +34,17 @@ pub fn config_text() -> Result<String> {
         .with_context(|| format!("cannot read {CONFIG}, which `pvecmctl server init` creates"))
 }
 
+/// The settings, confined as pveproxy was at the last start of the server.
 pub fn config() -> Result<Config> {
-    Config::parse(&config_text()?).with_context(|| format!("{CONFIG} is invalid"))
+    let mut config =
+        Config::parse(&config_text()?).with_context(|| format!("{CONFIG} is invalid"))?;
+    let recorded = Confinement::recorded().with_context(|| {
+        format!("cannot read {}; run `systemctl restart pvecm-server`", confinement::RECORD)
+    })?;
+    if let Some(confinement) = recorded {
+        confinement.apply(&mut config);
+    }
+    Ok(config)
 }
 
 /// Why the server no longer runs, and the next step.

@@ -3,6 +3,7 @@
 mod archive;
 mod backup;
 mod cli;
+mod confinement;
 mod forward;
 mod init;
 mod installation;

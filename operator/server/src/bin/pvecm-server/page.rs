@@ -54,6 +54,6 @@ pub fn exec() -> Result<Infallible> {
     // Under this name, the page's advice names the command that every node has.
     plugin.arg0("pvecmctl");
     plugin.args(["ui", "--port", &config.page.port.to_string(), "--service"]);
-    let error = plugin.args(config.listen_address.map(|ip| format!("--listen={ip}"))).exec();
+    let error = plugin.args(config.page_listen_address().map(|ip| format!("--listen={ip}"))).exec();
     Err(error).with_context(|| format!("cannot start {PLUGIN}"))
 }

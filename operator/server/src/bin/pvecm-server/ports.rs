@@ -65,7 +65,7 @@ fn endpoints(config: &Config) -> Vec<Endpoint> {
         all.push(endpoint(address, config.port.get(), Some("port")));
     }
     if config.page.enabled {
-        all.push(endpoint(config.listen_address, config.page.port, Some("page.port")));
+        all.push(endpoint(config.page_listen_address(), config.page.port, Some("page.port")));
     }
     let mut operator_flags = config.extra_arguments.get(&Component::Operator).into_iter().flatten();
     if !operator_flags.any(|flag| flag.starts_with("--listen")) {

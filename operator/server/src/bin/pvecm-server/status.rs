@@ -134,7 +134,7 @@ fn web_page(config: &Config) -> Result<String> {
     let Some(url) = config.page_url() else { return Ok("switched off".to_owned()) };
     page::check_certificate(config)?;
     ensure_active(page::UNIT)?;
-    let address = config.listen_address.unwrap_or(Ipv4Addr::LOCALHOST.into());
+    let address = config.page_listen_address().unwrap_or(Ipv4Addr::LOCALHOST.into());
     TcpStream::connect((address, config.page.port))
         .with_context(|| format!("{url} does not answer; see `journalctl -u {}`", page::UNIT))?;
     Ok(format!("{url} (log in with `pvecmctl login`)"))
