@@ -38,8 +38,10 @@ pub(super) fn guest_report(table: &HostGuestTable) -> GuestReport {
     }
 }
 
-fn standing(HaStanding { in_maintenance, frozen, failed, unknown }: &HaStanding) -> Standing {
+fn standing(ha: &HaStanding) -> Standing {
+    let HaStanding { has_resources, in_maintenance, frozen, failed, unknown } = ha;
     Standing {
+        has_resources: *has_resources,
         in_maintenance: in_maintenance.iter().cloned().collect(),
         frozen: ids_to_core(frozen),
         failed: ids_to_core(failed),
@@ -48,9 +50,12 @@ fn standing(HaStanding { in_maintenance, frozen, failed, unknown }: &HaStanding)
 }
 
 impl From<&Standing> for HaStanding {
-    fn from(Standing { in_maintenance, frozen, failed, unknown }: &Standing) -> Self {
+    fn from(
+        Standing { has_resources, in_maintenance, frozen, failed, unknown }: &Standing,
+    ) -> Self {
         let nodes = in_maintenance.iter().filter(|name| name.len() <= 64);
         Self {
+            has_resources: *has_resources,
             in_maintenance: nodes.take(64).cloned().collect(),
             frozen: ids_from_core(frozen),
             failed: ids_from_core(failed),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt as _;
+use pvecm_core::health::Code;
 use pvecm_core::rollout::ManagedCluster;
 use pvecm_core::rollout::maintenance as core;
 use pvecm_core::rollout::maintenance::comeback::{self, CephState, Comeback, NodeGuests};
@@ -201,7 +202,10 @@ impl From<Permission> for Maintenance {
 impl From<&PveClusterStatus> for Standing {
     fn from(status: &PveClusterStatus) -> Self {
         let members = status.nodes.iter().filter(|node| node.node_id.is_some());
-        let faults = status.problems.iter().filter(|problem| problem.is_fault());
+        // Nodes are often rebooted while HA is stopped, or while a rebuild holds the guests.
+        let faults = status.problems.iter().filter(|problem| {
+            problem.is_fault() && !Code::named(&problem.code).is_suspended_protection()
+        });
         let mut standing = Self::default();
         standing.members = members.map(member).collect();
         standing.faults = faults.map(Into::into).collect();

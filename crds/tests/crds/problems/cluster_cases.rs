@@ -254,6 +254,17 @@ const HA: &[Case<Cluster>] = &[
             ha.in_maintenance = ["n1", "n2", "n3"].map(str::to_owned).into();
         },
     ),
+    (Code::NodeInHaMaintenance, "node-maintenance disable n2", |cluster| {
+        cluster.add_guest("n1", "", "vm: 100\n");
+        cluster.health(1).guests.as_mut().unwrap().ha.in_maintenance = ["n2".to_owned()].into();
+    }),
+    (Code::HaStopped, "ha-manager crm-command arm-ha", |cluster| {
+        cluster.add_guest("n1", "", "vm: 100\n");
+        cluster.health(1).guests.as_mut().unwrap().ha.has_resources = true;
+        for view in cluster.observed.hosts.values_mut() {
+            view.ha = HaState::Disarmed;
+        }
+    }),
     (Code::HaStopped, "HA is stopped on all nodes", |cluster| {
         for number in 1..=3 {
             cluster.report(number, |host| {

@@ -69,18 +69,20 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
         "vm-101-disk-0.raw is missing",
         "vm-102-disk-0.raw on n1",
         "`onboot` (100)",
-        "often` of jobs.cfg stays",
+        "often` of jobs.cfg runs without the held guests (101)",
     ] {
         ensure!(list.contains(part), "{list}");
     }
+    ensure!(n1.sh(BACKUPS)? == backups, "a job has run");
     refuses(&n1, &format!("{RELEASE} --yes"), "these guests stay held: 101")?;
     wait_for(&lab, "n1", "qm status 100 | grep running")?;
     n1.sh("qm status 101 | grep stopped")?;
-    ensure!(n1.sh(BACKUPS)? == backups, "a job has run");
+    wait_for(&lab, "n1", &format!("! {BACKUPS} | grep 2020"))?;
+    n1.sh(&format!("! {BACKUPS} | grep qemu-101"))?;
 
     return_disks(&n1)?;
     types(&n1, RELEASE)?;
-    wait_for(&lab, "n1", &format!("qm status 101 | grep running && ! {BACKUPS} | grep 2020"))?;
+    wait_for(&lab, "n1", &format!("qm status 101 | grep running && {BACKUPS} | grep qemu-101"))?;
     wait_for(&lab, "n1", "pvecmctl copy verify /mnt/pve/nas/pvecm-copies/* --sheet sheet.txt")?;
     wait_for(&lab, "n1", "pvecmctl doctor")?;
     n1.sh("grep 'state stopped' /etc/pve/ha/resources.cfg; qm status 103 | grep stopped")?;

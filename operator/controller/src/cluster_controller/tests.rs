@@ -33,6 +33,7 @@ mod defaults;
 mod dissolution;
 mod etcd_restore;
 mod freshness;
+mod grace_period;
 mod handoff;
 mod host_deletion;
 mod isolation;

@@ -119,7 +119,9 @@ impl<'a> Situation<'a> {
         if self.lacks_quorum {
             topics.insert(QUORUM.to_owned(), Vec::new());
         }
-        let is_sent = |it: &&Problem| it.severity != Severity::Risk || it.code.is_event();
+        let is_sent = |it: &&Problem| {
+            it.severity != Severity::Risk || it.code.is_event() || it.grace_period().is_some()
+        };
         for problem in self.problems.iter().filter(is_sent) {
             let topic = match &problem.subject.node {
                 _ if let Some(secs) = problem.happened_secs() => format!("{EVENT}{secs}"),
@@ -187,7 +189,8 @@ impl<'a> Situation<'a> {
         } else {
             !flaps && !problems.iter().all(is_quiet)
         };
-        age >= delay && is_wanted
+        let grace_period = problems.iter().filter_map(|it| it.grace_period()).max();
+        age >= delay.max(grace_period.unwrap_or_default()) && is_wanted
     }
 
     fn entry(&self, topic: &str, problems: &[&Problem], before: Entry) -> Entry {
@@ -232,7 +235,8 @@ impl<'a> Situation<'a> {
             "`pvecmctl doctor` there".to_owned()
         };
         parts.push(format!("Sent by {}. For the current state, run {command}.", self.node));
-        let worst = problems.iter().map(|it| it.severity).min();
+        // A risk with a grace period is announced only after it.
+        let worst = problems.iter().map(|it| it.severity_after(Duration::MAX)).min();
         Message {
             severity: if has_lost_quorum { Some(Severity::Critical) } else { worst },
             subject: format!("{cluster}: {}", subject.join(", ")),

@@ -6,6 +6,9 @@ use std::time::Duration;
 use crate::reason::code::{Code, Severity};
 use crate::situation::problem::Problem;
 
+/// Long enough for work on the network, and as long as a node's maintenance may take.
+const GRACE_PERIOD: Duration = Duration::from_hours(1);
+
 /// When each of the current states was first seen, by key. Times are on any monotonic clock.
 #[derive(Debug, Clone, Default)]
 pub struct Onsets(BTreeMap<String, Duration>);
@@ -34,6 +37,24 @@ impl Onsets {
 }
 
 impl Problem {
+    /// How long this risk may last before it is a warning. `None` if it stays what it is.
+    #[must_use]
+    pub const fn grace_period(&self) -> Option<Duration> {
+        let is_risk = matches!(self.severity, Severity::Risk);
+        if is_risk && self.code.is_suspended_protection() && !self.is_harmless {
+            Some(GRACE_PERIOD)
+        } else {
+            None
+        }
+    }
+
+    /// The severity once the problem has lasted this long.
+    #[must_use]
+    pub fn severity_after(&self, age: Duration) -> Severity {
+        let is_overdue = self.grace_period().is_some_and(|period| age >= period);
+        if is_overdue { Severity::Warning } else { self.severity }
+    }
+
     /// How long the problem must last before the status lists it. A change stops daemons, lists
     /// nodes before they start and adds links before they connect, and most of its stages end
     /// within a minute.

@@ -131,6 +131,12 @@ impl Code {
         matches!(self, Self::PortUnreachable | Self::LoginFails | Self::ProxyFails)
     }
 
+    /// Whether it tells of a protection that was switched off for some work, and may be forgotten.
+    #[must_use]
+    pub const fn is_suspended_protection(self) -> bool {
+        matches!(self, Self::HaStopped | Self::NodeInHaMaintenance | Self::GuestsHeld)
+    }
+
     /// Whether it names a setting that has left the spec and is still active.
     #[must_use]
     pub const fn is_leftover(self) -> bool {
@@ -362,7 +368,7 @@ codes! {
     GuestsNotStarted: Warning, Other, [], [],
         "A node has guests that start at boot, but that start has failed, for example without /etc/pve.";
     HaStopped: Risk, Other, [], [],
-        "The LRM is stopped on all nodes, as before work on the network. No guest is recovered.";
+        "The LRM is stopped on all nodes, as before work on the network, or HA is disarmed. No guest is recovered. With HA resources, it becomes a warning after an hour.";
     HostOverloaded: Risk, Other, [], [],
         "A change has failed because a host was late, and a node has far more work than cores.";
     NodeReset: Risk, Other, [], [],
@@ -398,7 +404,7 @@ codes! {
     OutsideCopyFailed: Warning, Other, [], [],
         "The outside copy cannot be brought up to date, for example because its share hangs or is not mounted.";
     GuestsHeld: Risk, Other, [], [],
-        "A copy was restored. No guest starts by HA or at boot, and no job runs, until the administrator says so.";
+        "A copy was restored. No guest starts by HA or at boot, and no job runs, until the administrator says so. It becomes a warning after an hour.";
     OldSystemDisk: Critical, Absence,
         [LinkBlocked, LinkDown, NodeNotConnected, AgentSilent, NotEnrolled, AuthkeyDiffers],
         [LeftoverDirectory],
@@ -417,4 +423,6 @@ codes! {
         "So many nodes are in HA's maintenance mode that HA has no node to recover a guest to.";
     SheetOnNode: Risk, Other, [], [],
         "Root's home directory on a node has a recovery sheet. That file opens the outside copies, and is lost with the node.";
+    NodeInHaMaintenance: Risk, Other, [], [],
+        "A node is in HA's maintenance mode, so HA recovers no guest to it. It becomes a warning after an hour.";
 }

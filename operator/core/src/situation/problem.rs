@@ -75,6 +75,9 @@ pub struct Problem {
     /// It keeps a node from working now, although its kind can be accepted.
     #[serde(skip)]
     pub(crate) stops_node: bool,
+    /// The protection that is off would protect nothing, so it stays a risk.
+    #[serde(skip)]
+    pub(crate) is_harmless: bool,
 }
 
 impl Problem {
@@ -150,6 +153,7 @@ impl Problem {
             timeline,
             is_tentative,
             stops_node,
+            is_harmless: false,
         }
     }
 

@@ -42,7 +42,8 @@ pub fn recheck(seen: &Observation, context: &Context) -> Option<Duration> {
     let now = (context.time)();
     let permission = seen.cluster.as_ref().and_then(|cluster| cluster.maintenance_time_left(now));
     let permission = permission.filter(|left| !left.is_zero());
-    [quorate::recheck(seen), context.onsets.due_in(&seen.key), permission]
+    let grace = seen.cluster.as_ref().and_then(|cluster| problems::grace_time_left(cluster, now));
+    [quorate::recheck(seen), context.onsets.due_in(&seen.key), permission, grace]
         .into_iter()
         .flatten()
         .min()

@@ -49,6 +49,10 @@ pub fn find(
     scope.is_changing = is_changing(seen);
     scope.repair = waiting_repair(seen, status);
     let mut found = find_problems(config?, seen.state.situation_of_hosts(), &scope);
+    // The end of a maintenance takes its node out of that mode, and has a time limit of its own.
+    let moved_for = cluster.maintenance().filter(|it| it.moves_ha_guests).map(|it| &it.node);
+    found
+        .retain(|it| it.code != Code::NodeInHaMaintenance || it.subject.node.as_ref() != moved_for);
     found.extend(cluster.maintenance_problem(now));
     found.extend(seen.settings.problems(cluster, status.is_settled()));
     found.extend(seen.state.removal_problems());
@@ -112,7 +116,7 @@ impl Problems {
             if before.is_some() || left.is_zero() {
                 // A new fault may be the cause of that failure, and then replaces it.
                 awaits_trials &= before.is_some() || problem.severity == Severity::Risk;
-                problems.listed.push(list_entry(problem, before, seconds(now.time, age)));
+                problems.listed.push(list_entry(problem, before, age, now.time));
             } else {
                 problems.recheck = Some(problems.recheck.map_or(left, |other| other.min(left)));
                 problems.is_undecided |= problem.severity != Severity::Risk;
@@ -138,13 +142,32 @@ impl Problems {
     }
 }
 
-/// A problem that was listed `before` keeps its time.
-fn list_entry(problem: &health::Problem, before: Option<&Problem>, first_seen: Time) -> Problem {
+/// A problem that was listed `before` keeps its time, so its grace period outlasts the operator.
+fn list_entry(
+    problem: &health::Problem,
+    before: Option<&Problem>,
+    age: Duration,
+    now: Timestamp,
+) -> Problem {
     let mut entry = Problem::from(problem);
     let happened = problem.happened_secs().and_then(|it| Timestamp::from_second(it).ok());
-    let began = happened.map_or(first_seen, Time);
+    let began = happened.map_or_else(|| seconds(now, age), Time);
     entry.since = before.map_or(Some(began), |it| it.since.clone());
+    entry.severity = problem.severity_after(time_listed(&entry, now)).into();
     entry
+}
+
+fn time_listed(problem: &Problem, now: Timestamp) -> Duration {
+    let since = problem.since.as_ref().map_or(now, |since| since.0);
+    now.duration_since(since).try_into().unwrap_or_default()
+}
+
+/// The time until the next listed risk becomes a warning.
+pub fn grace_time_left(cluster: &PveCluster, now: Timestamp) -> Option<Duration> {
+    let left = |problem: &Problem| {
+        health::Problem::from(problem).grace_period()?.checked_sub(time_listed(problem, now))
+    };
+    cluster.status.as_ref()?.problems.iter().filter_map(left).min()
 }
 
 /// A node stays off while a declaration of its absence begins or expires. If each of those restarted

@@ -127,3 +127,14 @@ fn a_reset_is_announced_once_with_the_return_of_its_node() {
     assert_eq!(sender.during(600, &[]), NONE);
     assert_eq!(Sender::default().during(600, &reset), ["45 s: prod: n3 was reset"]);
 }
+
+#[test]
+fn a_protection_that_stays_off_is_announced_after_an_hour() {
+    for code in [Code::HaStopped, Code::GuestsHeld] {
+        let mut sender = Sender::default();
+        let problems = [Problem::new(code, Subject::default(), "It is off")];
+        assert_eq!(sender.during(4000, &problems), ["3600 s: prod: It is off"]);
+        assert_eq!(sender.during(60, &[]), ["15 s: prod: resolved: It is off"]);
+    }
+    assert_eq!(Sender::default().during(4000, &of_n3(Code::RebootPending)), NONE);
+}

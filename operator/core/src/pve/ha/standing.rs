@@ -19,6 +19,8 @@ const NODE_STATES: &str = "fence gone maintenance online unknown";
 /// The part of the CRM's status that a prediction needs. It is empty while all is as usual.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Standing {
+    /// HA manages a guest on any node.
+    pub has_resources: bool,
     /// The nodes that are in maintenance mode, or are about to be. HA recovers no guest to them.
     pub in_maintenance: BTreeSet<String>,
     /// The guests in the state `freeze`. They stay on their node, even if it never returns.
@@ -46,6 +48,7 @@ impl Standing {
             None => Some(Unknown::Value("disarm")),
         });
         Self {
+            has_resources: status.evacuation().has_resources,
             in_maintenance: status.nodes_in_maintenance(),
             frozen: status.guests_in("freeze"),
             failed: status.guests_in("error"),

@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::backup_job::{self, BackupJob};
 use super::storage::STORAGES;
 use crate::pve::guest_config::GuestConfig;
+use crate::pve::guest_import::listed;
 use crate::pve::history::effects::effects;
 use crate::pve::history::guest::is_same_guest;
 use crate::pve::history::paths::{configured_guest, node_of};
@@ -249,9 +251,16 @@ impl Hold {
                 GROUPS => self.group_of(guest.id) == Some(entry.name),
                 _ => own.is_none_or(|id| id == guest.id),
             };
-            if let Some(guest) = staying.iter().find(concerns) {
-                remarks.push(format!("{name} stays held with guest {}", guest.id));
+            let waiting: BTreeSet<u32> = staying.iter().filter(concerns).map(|it| it.id).collect();
+            if !waiting.is_empty() {
                 append(&mut remainder, &entry, entry.name);
+            }
+            if let Some(text) = self.with_job_for_released(&merged, &entry, &id, &waiting) {
+                merged = text;
+                let remark = format!("{name} runs without the held guests ({})", listed(&waiting));
+                remarks.extend((!waiting.is_empty()).then_some(remark));
+            } else if let Some(guest) = waiting.first() {
+                remarks.push(format!("{name} stays held with guest {guest}"));
             } else if let Some(id) = own.filter(|id| !existing.contains(id)) {
                 remarks.push(format!("{name} is dropped, because guest {id} no longer exists"));
             } else if present.iter().any(|other| other.name == id) {
@@ -268,6 +277,28 @@ impl Hold {
             self.text(file.held).clone_into(&mut merged);
         }
         (merged, remainder)
+    }
+
+    /// The text of jobs.cfg in which a backup job leaves out the `waiting` guests, and no longer those
+    /// that an earlier release has left out. `None` if the entry waits or returns as a whole.
+    fn with_job_for_released(
+        &self,
+        text: &str,
+        entry: &Section<'_>,
+        id: &str,
+        waiting: &BTreeSet<u32>,
+    ) -> Option<String> {
+        let job = BackupJob::new(entry).filter(|job| !job.has_only(waiting))?;
+        let Some(present) = sections(text).find(|it| it.name == id) else {
+            waiting.first()?;
+            let mut text = text.to_owned();
+            append(&mut text, entry, id);
+            return Some(job.leave_out(waiting, &text, id));
+        };
+        // The administrator has left out any guest that exists and was not held.
+        let existing: BTreeSet<u32> = self.guests().map(|guest| guest.id).collect();
+        let by_hand = &job.left_out_by(&present)? & &(&existing - &self.held_ids());
+        Some(job.leave_out(&(waiting | &by_hand), text, id))
     }
 
     /// The old form of backup jobs waits for the last guest.
@@ -295,7 +326,11 @@ impl Hold {
 /// The ID with which an entry returns. Only that of a job in jobs.cfg is arbitrary.
 fn free_id(entry: &Section<'_>, present: &[Section<'_>], file: HeldFile) -> String {
     let mut id = entry.name.to_owned();
-    while file == JOBS && present.iter().any(|it| it.name == id && !has_same_values(it, entry)) {
+    let is_same = |other: &Section<'_>| {
+        has_same_values(other, entry)
+            || BackupJob::new(entry).is_some_and(|job| job.left_out_by(other).is_some())
+    };
+    while file == JOBS && present.iter().any(|it| it.name == id && !is_same(it)) {
         id.push_str("-restored");
     }
     id
@@ -318,10 +353,7 @@ fn backs_up(job: &Section<'_>, guest: &Guest<'_>) -> bool {
     if schema::JOBS.unknown_in(job).is_some() {
         return true;
     }
-    let lists = |key| {
-        let ids = job.value(key)?.split(|c: char| !c.is_ascii_digit());
-        Some(ids.filter_map(|id| id.parse().ok()).any(|id: u32| id == guest.id))
-    };
+    let lists = |key| job.value(key).map(|_| backup_job::ids(job, key).contains(&guest.id));
     job.kind == "vzdump"
         && job.value("node").is_none_or(|node| node == guest.node)
         && lists("vmid").unwrap_or(lists("exclude") != Some(true))

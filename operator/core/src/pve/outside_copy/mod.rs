@@ -1,5 +1,6 @@
 //! The decisions about the copy of /etc/pve that is kept outside the cluster (ADR 40).
 
+mod backup_job;
 pub mod hold;
 pub mod inventory;
 pub mod old_machines;

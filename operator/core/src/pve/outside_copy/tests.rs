@@ -224,7 +224,7 @@ fn a_guest_that_lacks_something_stays_held_with_its_jobs_and_its_group() {
             "HA will start vm:100",
             "job one will run",
             "job 100-0 will overwrite",
-            "every` of jobs.cfg stays held",
+            "every` of jobs.cfg runs without the held guests (101, 102)",
         ] {
             assert!(said.contains(part), "{said}");
         }
@@ -236,6 +236,57 @@ fn a_guest_that_lacks_something_stays_held_with_its_jobs_and_its_group() {
         restored.release(&restored.inventory(TABLE).ready);
         restored.assert_as_copied();
     }
+}
+
+fn with_held_jobs(jobs: &str) -> Restored {
+    let mut restored = Restored::new();
+    restored.0.insert("pvecm-held-jobs.cfg".to_owned(), jobs.to_owned());
+    restored
+}
+
+#[test]
+fn a_backup_job_runs_without_the_held_guests_however_a_release_is_interrupted() {
+    for stages in [
+        ["\texclude 101,102\n\tall 1\n", "\texclude 102\n\tall 1\n", "\tall 1\n"],
+        [
+            "\tall 1\n\texclude 101,102,900\n",
+            "\tall 1\n\texclude 102,900\n",
+            "\tall 1\n\texclude 900\n",
+        ],
+        ["\tvmid 100\n", "\tvmid 100,101\n", "\tvmid 102,100,101\n"],
+    ] {
+        let jobs = stages.map(|lines| format!("vzdump: a\n{lines}\tschedule 02:00\n"));
+        let mut restored = with_held_jobs(&jobs[2]);
+        for (id, expected) in (100..).zip(&jobs) {
+            let writes = restored.hold().release(&[id].into()).unwrap().writes;
+            for done in 0..writes.len() {
+                let mut interrupted = Restored(restored.0.clone());
+                interrupted.write(writes[..done].to_vec());
+                interrupted.release(&[id].into());
+                assert_eq!(interrupted.0.get("jobs.cfg"), Some(expected), "{id} after {done}");
+            }
+            restored.write(writes);
+        }
+    }
+}
+
+#[test]
+fn a_job_for_a_pool_or_only_for_held_guests_waits() {
+    let mut restored = with_held_jobs("vzdump: a\n\tpool web\n\nvzdump: b\n\tvmid 101,102\n");
+    restored.release(&[100].into());
+    assert!(!restored.0.contains_key("jobs.cfg"));
+}
+
+#[test]
+fn a_release_keeps_an_exclusion_by_hand_and_ends_that_of_a_deleted_guest() {
+    let mut restored = with_held_jobs("vzdump: a\n\tall 1\n");
+    restored.release(&[100].into());
+    restored
+        .0
+        .insert("jobs.cfg".to_owned(), "vzdump: a\n\tall 1\n\texclude 100,101,102\n".to_owned());
+    restored.0.remove(COPIED[2].0);
+    restored.release(&[101].into());
+    assert_eq!(restored.0["jobs.cfg"], "vzdump: a\n\tall 1\n\texclude 100\n");
 }
 
 #[test]

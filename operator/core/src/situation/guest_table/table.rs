@@ -86,11 +86,17 @@ impl GuestTable {
             Some(DisarmObstacle::ResourcesBusy) | None => {}
         }
         let Some(report) = &health.guests else { return };
-        let Standing { in_maintenance, frozen, failed, unknown } = report.ha.clone();
+        let Standing { has_resources, in_maintenance, frozen, failed, unknown } = report.ha.clone();
+        self.ha.has_resources |= has_resources;
         self.ha.in_maintenance.extend(in_maintenance);
         self.ha.frozen.extend(frozen);
         self.ha.failed.extend(failed);
         self.ha.unknown = self.ha.unknown.take().or(unknown);
+    }
+
+    /// Whether a node with quorum has reported that HA manages a guest.
+    pub(crate) const fn has_ha_resources(&self) -> bool {
+        self.ha.has_resources
     }
 
     /// The nodes that are in HA's maintenance mode.
