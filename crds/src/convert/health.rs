@@ -8,6 +8,7 @@ use kube::ResourceExt as _;
 use pvecm_core::health::{self, Code, Effect, Outages, PathTest, Subject};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Large;
+use pvecm_core::pve::tasks::LongTask;
 use pvecm_core::reason::{self as advice, Means, STEP, compat};
 
 use super::file_history::{database_to_core, lost_write_to_core, offer_to_core, removal_to_core};
@@ -125,6 +126,7 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     let Some(reported) = &status.health else { return health };
     health.checks_itself = true;
     health.runs_server = reported.runs_server;
+    health.long_tasks = LongTask::among(&reported.long_tasks);
     health.interfaces =
         reported.interfaces.iter().map(|it| (it.name.clone(), it.port_of.clone())).collect();
     health.has_outside_copy = reported.known_copy.as_ref().is_some_and(|known| known.is_enabled);

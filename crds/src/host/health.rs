@@ -78,6 +78,11 @@ pub struct HostHealth {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub running_guests: Option<Vec<i32>>,
+    /// The types of the running tasks that must not be interrupted, such as `vzdump` and `qmigrate`. A
+    /// stage that stops corosync or pmxcfs waits for them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 64)))]
+    pub long_tasks: Vec<String>,
     /// What the guests need from the node on which they start. Absent if that is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guest_table: Option<super::HostGuestTable>,

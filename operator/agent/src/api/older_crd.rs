@@ -20,6 +20,9 @@ fn to_e0d7b3d4(status: &mut PveHostStatus) {
     for setting in status.memory.iter_mut().flat_map(|memory| &mut memory.changed_settings) {
         setting.reverts_by_default = false;
     }
+    if let Some(health) = &mut status.health {
+        health.long_tasks.clear();
+    }
     if let Some(table) = status.health.as_mut().and_then(|health| health.guest_table.as_mut()) {
         table.ha = None;
     }

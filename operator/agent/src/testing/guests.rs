@@ -21,6 +21,8 @@ pub struct Processes {
     pub elsewhere: BTreeMap<String, BTreeSet<u32>>,
     /// The guests whose lock a task of Proxmox VE holds.
     pub busy: BTreeSet<u32>,
+    /// The types of the tasks that run on this host.
+    pub tasks: Vec<String>,
     /// When a task has destroyed a guest, on whichever node.
     pub destroyed: BTreeMap<u32, i64>,
     /// Each key that `qm set` has changed in a process, with its guest.
@@ -61,6 +63,9 @@ impl Guests for FakeHost {
     }
     fn destroyed_guests(&self) -> BTreeMap<u32, i64> {
         self.world().processes.destroyed.clone()
+    }
+    fn running_tasks(&self) -> Vec<String> {
+        self.world().processes.tasks.clone()
     }
     fn list_volumes(&self, storage: &str, node: &str, _: Option<IpAddr>) -> io::Result<String> {
         let table =

@@ -18,3 +18,4 @@ pub mod outside_copy;
 pub mod references;
 pub(crate) mod schema;
 pub(crate) mod sections;
+pub mod tasks;

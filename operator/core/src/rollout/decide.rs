@@ -227,6 +227,7 @@ fn open_change(state: &ManagedCluster, change: &OpenChange) -> NextStep {
     let missing_certificates = certificates::missing(change, state);
     let context = AdvanceContext {
         hosts: &state.observed.hosts,
+        health: &state.health,
         generation: state.cluster.as_ref().and_then(|cluster| cluster.generation),
         paused: is_paused(state),
         disarms: rollout.is_some_and(|it| it.high_availability == HighAvailability::Disarm),
@@ -245,9 +246,10 @@ fn open_change(state: &ManagedCluster, change: &OpenChange) -> NextStep {
         Next::Release(1) | Next::Ask(_) | Next::Wait(_) if blocks_rescue(state, change) => {
             finish(Ending::Superseded(SupersededBy::QuorumLost))
         }
-        Next::Ask(_) | Next::Wait(StageWait::NotReleased(1, _)) if blocks_repair(state, change) => {
-            finish(Ending::Superseded(SupersededBy::NewerChange))
-        }
+        Next::Ask(_)
+        | Next::Wait(
+            StageWait::NotReleased(1, _) | StageWait::NotReleased(_, Unready::TaskRuns(..)),
+        ) if blocks_repair(state, change) => finish(Ending::Superseded(SupersededBy::NewerChange)),
         Next::Ask(_) | Next::Wait(StageWait::NotReleased(..))
             if cleans_disconnected_host(state, change) =>
         {
@@ -328,8 +330,8 @@ fn blocks_rescue(state: &ManagedCluster, change: &OpenChange) -> bool {
     change.current_stage().is_none_or(can_end) && prove(plan.clone(), situation).is_ok()
 }
 
-/// Whether an ordinary change that has not started holds back the repair of a problem. It is planned
-/// again after that repair.
+/// Whether an ordinary change that has not started, or waits for a task, holds back the repair of a
+/// problem. It is planned again after that repair.
 fn blocks_repair(state: &ManagedCluster, change: &OpenChange) -> bool {
     let repairs = |stages: &[Stage]| stages.iter().any(|it| it.repair_actions().next().is_some());
     let has_problems = state.symptoms.as_ref().is_some_and(|it| !it.problems.is_empty());

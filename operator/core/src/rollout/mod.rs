@@ -9,6 +9,7 @@
 
 mod advance;
 pub mod approval;
+mod busy_hosts;
 mod certificates;
 mod claims;
 mod decide;

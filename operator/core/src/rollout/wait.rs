@@ -82,6 +82,9 @@ pub enum Unready {
     /// Two members run corosync versions that cannot reload together.
     #[error("{0} and {1} run different corosync versions: finish the upgrade first")]
     CorosyncVersionsDiffer(HostName, HostName),
+    /// A host runs the task with this name, and the change stops corosync or pmxcfs.
+    #[error("{0} runs {1}, which this change could abort; wait for its end, or stop it")]
+    TaskRuns(HostName, &'static str),
     /// A QDevice certificate is missing.
     #[error("{0}")]
     Certificates(CertificateWait),

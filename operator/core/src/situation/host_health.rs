@@ -7,6 +7,7 @@ use crate::net::link_quality::{Large, LinkClass};
 use crate::pve::guest_needs::GuestReport;
 use crate::pve::history::IdleDatabase;
 use crate::pve::history::loss::{LostWrite, Removal};
+use crate::pve::tasks::LongTask;
 use crate::reason::code::Code;
 use crate::situation::observed::HostView;
 use crate::situation::problem::Problem;
@@ -59,6 +60,8 @@ pub struct HostHealth {
     /// The guests that run on the host, if that is known.
     #[doc(hidden)]
     pub running_guests: Option<BTreeSet<u32>>,
+    /// The tasks on the host that must not be interrupted.
+    pub long_tasks: Vec<LongTask>,
     /// The network interfaces, each with the bridge or bond whose port it is. Empty if they are unknown.
     #[doc(hidden)]
     pub interfaces: BTreeMap<String, Option<String>>,

@@ -169,3 +169,14 @@ fn a_corosync_conf_that_cannot_be_read_is_not_missing() {
     let file = observe(&fake.host()).disk_conf;
     assert!(file.is_some_and(|file| file.config().is_none()));
 }
+
+#[tokio::test]
+async fn the_operator_learns_of_a_long_task_and_of_its_end() {
+    let (fake, mut agent) = member(TEXT);
+    for (running, reported) in [(["aptupdate", "vzdump"], &["vzdump"][..]), (["qmstart"; 2], &[])] {
+        fake.world().processes.tasks = running.map(str::to_owned).into();
+        step(&mut agent);
+        let tasks = pvecm_crds::convert::host_health(&published(&mut agent)).long_tasks;
+        assert_eq!(tasks.iter().map(|task| task.kind).collect::<Vec<_>>(), reported);
+    }
+}

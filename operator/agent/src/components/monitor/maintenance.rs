@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pvecm_core::pve::ha::Evacuation;
+use pvecm_core::pve::tasks::LongTask;
 use pvecm_crds::limited;
 use pvecm_crds::maintenance::{CephReport, CephTask, MaintenanceAnswer, MaintenanceTask};
 use tokio::time::Instant;
@@ -21,18 +22,6 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(10);
 const OSD_STARTS_WITHIN: Duration = Duration::from_mins(15);
 /// A server that stays silent for this long will not end the maintenance.
 const SERVER_RETURNS_WITHIN: Duration = Duration::from_hours(1);
-/// The types of the tasks that copy a guest's data, each with its name. A reboot would abort them.
-const LONG_TASKS: [(&str, &str); 9] = [
-    ("vzdump", "a backup"),
-    ("qmrestore", "a restore"),
-    ("vzrestore", "a restore"),
-    ("qmigrate", "a migration"),
-    ("vzmigrate", "a migration"),
-    ("qmmove", "a disk move"),
-    ("move_volume", "a disk move"),
-    ("qmclone", "a clone"),
-    ("vzclone", "a clone"),
-];
 
 /// What the operator wants from this node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -209,8 +198,7 @@ fn obstacle(host: &Host, task: MaintenanceTask, is_paused: bool) -> Option<Strin
 }
 
 fn long_task(host: &Host, name: &str) -> Option<String> {
-    let running = host.guests.running_tasks();
-    let (_, task) = LONG_TASKS.iter().find(|(kind, _)| running.iter().any(|it| it == kind))?;
+    let task = LongTask::among(&host.guests.running_tasks()).first()?.name;
     Some(format!("{name} runs {task}, which a reboot would abort; wait for its end, or stop it"))
 }
 

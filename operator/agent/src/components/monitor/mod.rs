@@ -33,6 +33,7 @@ use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::ledger::{Ledger, Started};
 use pvecm_core::node::state::HostState;
 use pvecm_core::plan::drift::HostDrift;
+use pvecm_core::pve::tasks::LongTask;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::GuestWritten;
 use pvecm_crds::host::{HostCatalog, HostHealth, HostLinkFault, HostMeasured};
@@ -94,6 +95,7 @@ pub(crate) struct Monitors {
     boot: BootMonitor,
     rehearsals: Rehearsals,
     warnings: WarningMonitor,
+    long_tasks: Vec<LongTask>,
 }
 
 impl Monitors {
@@ -138,6 +140,7 @@ impl Monitors {
     /// because packet loss and a wrong MTU cause both.
     pub fn check_health(&mut self, env: &Env, ledger: &Ledger, in_stage: bool) {
         self.loss.update(env);
+        self.long_tasks = LongTask::among(&env.host.guests.running_tasks());
         if in_stage || env.api.is_witness() {
             self.inspections.suspend();
         } else {
@@ -249,6 +252,7 @@ impl Monitors {
         health.trials = self.trials.answer();
         health.trial_results = crate::host::trials::table_rows(&env.state, self.trials.report());
         health.rehearsals = Some(self.rehearsals.report());
+        health.long_tasks = self.long_tasks.iter().map(|task| task.kind.to_owned()).collect();
         health.maintenance = self.maintenance.answer();
         health.maintenance_ceph = self.maintenance.ceph();
         health.running_guests = self.inspections.running_guests().map(|ids| {

@@ -227,7 +227,7 @@ async fn abandoned() -> Shared {
 
 #[tokio::test(start_paused = true)]
 async fn a_removal_that_has_lost_its_pvehost_makes_the_cluster_unhealthy() {
-    let server = abandoned().await;
+    let server = Box::pin(abandoned()).await;
     for _ in 0..3 {
         pass(&server).await;
     }
@@ -259,7 +259,7 @@ async fn that_problem_ends_with_a_new_authkey_or_with_proof_that_the_old_one_is_
         },
     ];
     for cure in cures {
-        let server = abandoned().await;
+        let server = Box::pin(abandoned()).await;
         assert_eq!(next_steps(&operator(&server, false)).await.len(), 1);
         cure(&server);
         assert_eq!(next_steps(&operator(&server, false)).await, [""; 0]);

@@ -43,7 +43,7 @@ async fn notifications(server: &Shared) -> HostNotifications {
 
 #[tokio::test(start_paused = true)]
 async fn a_recent_permission_silences_its_node_until_the_operator_looks_again() {
-    let server = held("Granted", 59).await;
+    let server = Box::pin(held("Granted", 59)).await;
     let sent = notifications(&server).await;
     assert_eq!((sent.quiet_nodes, sent.problems), (vec!["n3".to_owned()], Vec::new()));
     let delay = reconcile(ClusterKey::new("pve", "prod"), operator(&server, false)).await;
@@ -53,7 +53,7 @@ async fn a_recent_permission_silences_its_node_until_the_operator_looks_again() 
 #[tokio::test(start_paused = true)]
 async fn a_permission_that_is_held_for_long_is_a_problem_and_silences_nothing() {
     for state in ["Granted", "Evacuating"] {
-        let sent = notifications(&held(state, 61).await).await;
+        let sent = notifications(&Box::pin(held(state, 61)).await).await;
         assert_eq!(sent.quiet_nodes, [""; 0]);
         let [problem] = &sent.problems[..] else { panic!("{sent:?}") };
         assert_eq!((&*problem.code, problem.node.as_deref()), ("MaintenanceTooLong", Some("n3")));
@@ -63,7 +63,7 @@ async fn a_permission_that_is_held_for_long_is_a_problem_and_silences_nothing() 
 
 #[tokio::test(start_paused = true)]
 async fn the_history_lacks_the_absence_of_the_node_in_maintenance_and_has_that_of_another() {
-    let server = held("Granted", 1).await;
+    let server = Box::pin(held("Granted", 1)).await;
     let offline = |node| json!({"code": "NodeOffline", "severity": "Warning", "node": node, "headline": "offline"});
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["status"]["problems"] = json!([offline("n2"), offline("n3")]);

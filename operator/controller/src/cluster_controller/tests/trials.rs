@@ -121,7 +121,10 @@ async fn a_dismissed_crash_does_not_hide_the_next_one() {
         reconciled(&server).await.problems.iter().any(|it| it.code == "NodeCrashed")
     };
     let dismissed = json!({"code": "NodeCrashed", "node": "n3", "at": "1970-01-01T00:01:00Z"});
-    assert!(!is_listed("60", dismissed.clone()).await);
-    assert!(is_listed("120", dismissed).await);
-    assert!(!is_listed("120", json!({"code": "NodeCrashed"})).await, "as in earlier releases");
+    assert!(!Box::pin(is_listed("60", dismissed.clone())).await);
+    assert!(Box::pin(is_listed("120", dismissed)).await);
+    assert!(
+        !Box::pin(is_listed("120", json!({"code": "NodeCrashed"}))).await,
+        "as in earlier releases"
+    );
 }

@@ -10,6 +10,7 @@ use crate::situation::observed::{Absence, AppliedStage, FileView};
 use crate::situation::qdevice::DeviceView;
 
 mod between_stages;
+mod busy_hosts;
 mod dead_hosts;
 mod repairs;
 
@@ -123,8 +124,10 @@ fn hosts(version: u64, applied: impl Into<Option<AppliedStage>>) -> Hosts {
 
 /// The spec is unchanged since planning and blocks nothing.
 fn usual(hosts: &Hosts) -> AdvanceContext<'_> {
+    static NO_HEALTH: BTreeMap<HostName, HostHealth> = BTreeMap::new();
     AdvanceContext {
         hosts,
+        health: &NO_HEALTH,
         generation: Some(3),
         paused: false,
         disarms: false,

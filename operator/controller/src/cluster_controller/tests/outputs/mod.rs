@@ -151,7 +151,7 @@ async fn a_planned_hold_is_suspended_unless_there_is_a_problem() {
         ("approval", json!({"spec": {"rollout": {"approval": "Manual"}}})),
         ("maintenance", maintenance(1)),
     ] {
-        let server = with_pending_change(hold).await;
+        let server = Box::pin(with_pending_change(hold)).await;
         outputs.expect(name, &server, HELD).await;
         report(&server, "n1", Code::SshStopped);
         outputs.expect(&format!("{name}-with-problem"), &server, WARNING).await;
