@@ -29,6 +29,8 @@ fn removed_members_stay_out_after_a_reboot() -> Result<()> {
     let lab = formed("removal")?;
     a_guest_blocks_the_removal(&lab)?;
     leave_traces(&lab)?;
+    plant_secrets(&lab)?;
+    copy_disk(&lab)?;
     let (began, votes) = remove(&lab, &["n1", "n2"])?;
     follows(&votes, &[(3, 3), (3, 2), (2, 2)])?;
     for host in ["n1", "n2"] {
@@ -42,6 +44,7 @@ fn removed_members_stay_out_after_a_reboot() -> Result<()> {
     }
     keeps_nothing(&lab, "n3")?;
     no_traces(&lab)?;
+    has_no_secret_and_is_protected(&lab)?;
 
     let booted = now_ms();
     let n3 = lab.host("n3")?;
@@ -117,6 +120,61 @@ fn no_traces(lab: &Lab) -> Result<()> {
     ensure!(kept == format!("{}certificate", root_key(lab, "n3")?), "{kept}");
     let left = n2.run(&["ls", "/etc/pve/priv/lock"])?;
     ensure!(left.trim().is_empty(), "locks are left: {left}");
+    Ok(())
+}
+
+const SECRET: &str = "s3cret-of-the-cluster";
+const FIREWALL: &str = "[OPTIONS]\nenable: 1\n";
+/// It is compressed, so the search for secrets does not find it.
+const OLD_DISK: &str = "/root/old-disk.tgz";
+
+/// Gives the cluster a secret of each kind and a firewall, and waits until n3's history has them.
+fn plant_secrets(lab: &Lab) -> Result<()> {
+    let n1 = lab.host("n1")?;
+    n1.sh("mkdir -p /etc/pve/firewall /etc/pve/priv/storage")?;
+    n1.write_file("/etc/pve/firewall/cluster.fw", FIREWALL.as_bytes(), 0o640)?;
+    let second_factor = json!({"users": {"root@pam": {"totp": [{"entry": SECRET}]}}});
+    n1.write_file("/etc/pve/priv/tfa.cfg", second_factor.to_string().as_bytes(), 0o600)?;
+    for name in ["authkey.key", "shadow.cfg", "token.cfg", "storage/pbs.enc", "storage/pbs.pw"] {
+        n1.write_file(&format!("/etc/pve/priv/{name}"), SECRET.as_bytes(), 0o600)?;
+    }
+    wait_until(LONG, "the history of n3 to have the secrets", || {
+        let found = files_with_secrets(lab).map_err(|error| format!("{error:#}"))?;
+        let has_all = found.contains("history.db") && found.contains("/etc/corosync/authkey");
+        if has_all { Ok(()) } else { Err(found) }
+    })
+}
+
+/// Searches n3 for the planted secret, the key of the cluster's authority, and corosync's authkey.
+fn files_with_secrets(lab: &Lab) -> Result<String> {
+    let n1 = lab.host("n1")?;
+    let authority = n1.sh("tail -n 3 /etc/pve/priv/pve-root-ca.key | head -n 1")?;
+    let authkey = n1.sh("sha256sum < /etc/corosync/authkey | cut -c 1-64")?;
+    lab.host("n3")?.sh(&format!(
+        "places='/etc /home /root /tmp /var/backups /var/lib /var/log /var/tmp'
+        grep -rlsF -D skip -e {SECRET} -e '{}' $places || true
+        find $places -type f -size -5k -exec sha256sum {{}} + 2>/dev/null | grep {} || true",
+        authority.trim(),
+        authkey.trim()
+    ))
+}
+
+/// Keeps the cluster's files of n3, as a backup of its system disk would.
+fn copy_disk(lab: &Lab) -> Result<()> {
+    let script = format!(
+        "cd /; trap 'systemctl kill --signal=SIGCONT pve-cluster' EXIT
+        systemctl kill --signal=SIGSTOP pve-cluster
+        tar -czf {OLD_DISK} etc/corosync/corosync.conf etc/corosync/authkey var/lib/pve-cluster/config.db*"
+    );
+    lab.host("n3")?.sh(&script).map(drop)
+}
+
+fn has_no_secret_and_is_protected(lab: &Lab) -> Result<()> {
+    let found = files_with_secrets(lab)?;
+    ensure!(found.is_empty(), "n3 has secrets of the cluster in {found}");
+    let kept =
+        lab.host("n3")?.run(&["cat", "/etc/pve/firewall/cluster.fw", "/etc/pve/user.cfg"])?;
+    ensure!(kept == format!("{FIREWALL}user:root@pam:0:0::::::\n"), "{kept}");
     Ok(())
 }
 
@@ -213,7 +271,7 @@ pub(crate) fn follows(seen: &[Votes], expected: &[Votes]) -> Result<()> {
     Ok(())
 }
 
-/// Waits until the host's cluster files are in the backup directory, its local /etc/pve is
+/// Waits until the host has given up the cluster's files, its local /etc/pve is
 /// writable, and the operator no longer assigns it to the cluster.
 fn keeps_nothing(lab: &Lab, name: &str) -> Result<()> {
     wait_standalone(lab, name)?;
@@ -230,8 +288,7 @@ pub(crate) fn wait_standalone(lab: &Lab, name: &str) -> Result<()> {
         let script = format!(
             "! test -e /etc/corosync/corosync.conf && ! test -e /etc/corosync/authkey && ! \
              systemctl is-active --quiet corosync && ! test -e /etc/pve/corosync.conf && ls \
-             {BACKUPS}/*.corosync.conf {BACKUPS}/*.authkey {BACKUPS}/before-change-*.db && \
-             {WRITES}"
+             {BACKUPS}/*.corosync.conf && ! ls {BACKUPS}/*.authkey && {WRITES}"
         );
         let output = host.exec(&["sh", "-c", &script]).map_err(|error| format!("{error:#}"))?;
         if output.success() { Ok(()) } else { Err(format!("{output:?}")) }
@@ -242,11 +299,8 @@ pub(crate) fn wait_standalone(lab: &Lab, name: &str) -> Result<()> {
 /// because the API server still records the removal.
 fn old_disk_is_blocked(lab: &Lab, host: &Host<'_>) -> Result<()> {
     host.sh(&format!(
-        "set -e; systemctl stop pve-cluster; cd {BACKUPS}; cp $(ls -t *.corosync.conf | head -n \
-         1) /etc/corosync/corosync.conf; cp $(ls -t *.authkey | head -n 1) /etc/corosync/authkey; \
-         chmod 0400 /etc/corosync/authkey; db=$(ls -t before-change-*.db | head -n 1); rm -f \
-         /var/lib/pve-cluster/config.db*; for end in '' -wal -shm; do test ! -e $db$end || cp \
-         $db$end /var/lib/pve-cluster/config.db$end; done"
+        "set -e; systemctl stop pve-cluster; rm -f /var/lib/pve-cluster/config.db*; tar -xf \
+         {OLD_DISK} -C /"
     ))?;
     host.crash()?;
     host.boot()?;

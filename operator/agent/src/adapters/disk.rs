@@ -9,9 +9,12 @@ use pvecm_core::protocol::Attempt;
 
 use super::archive::entries;
 use super::atomic_file::{read_optional, replace_file};
+use super::database::DATABASE;
+use super::erasure;
+use crate::host::outside_copy::RESTORED;
+use crate::host::saved_files::store::DIRECTORY as SAVED_FILES;
 use crate::ports::{Disk, DiskFile, Rejected};
 
-pub(super) const DATABASE: &str = "/var/lib/pve-cluster/config.db";
 const BACKUPS: &str = "/var/lib/pve-cluster/backup";
 /// corosync's state directory, which contains the ID of its last ring.
 const RINGS: &str = "/var/lib/corosync";
@@ -50,6 +53,11 @@ pub(super) fn make_backups() -> io::Result<()> {
     fs::set_permissions(BACKUPS, Permissions::from_mode(0o700))
 }
 
+fn sync_backups() -> io::Result<()> {
+    make_backups()?;
+    File::open(BACKUPS)?.sync_all()
+}
+
 /// Syncs the database of the running pmxcfs, which leaves its latest writes in the page cache
 /// (facts/pve.md 3.4).
 pub(super) fn sync_database() -> io::Result<()> {
@@ -82,7 +90,8 @@ impl RealDisk {
             | DiskFile::CopySettings
             | DiskFile::HistorySettings
             | DiskFile::ClusterMemory
-            | DiskFile::Noout => 0o600,
+            | DiskFile::Noout
+            | DiskFile::Protections => 0o600,
         };
         (Path::new(file.path()), mode)
     }
@@ -194,6 +203,20 @@ impl Disk for RealDisk {
         // With its old ring IDs, a host that joins another cluster would claim to have seen newer
         // rings (duties.md G34).
         set_files_aside(Path::new(RINGS), &prefix(attempt))
+    }
+
+    fn erase_corosync_keys(&self) -> io::Result<()> {
+        erasure::erase_corosync_keys(Path::new(BACKUPS))?;
+        sync_backups()
+    }
+
+    fn erase_cluster_files(&self, node: &str) -> io::Result<()> {
+        erasure::erase_saved_files(Path::new(SAVED_FILES), node)?;
+        if Path::new(RESTORED).exists() {
+            fs::remove_dir_all(RESTORED)?;
+        }
+        erasure::erase_databases(Path::new(BACKUPS), node)?;
+        sync_backups()
     }
 }
 

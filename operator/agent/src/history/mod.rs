@@ -6,6 +6,7 @@
 
 pub(crate) mod coverage;
 mod deletions;
+pub(crate) mod erasure;
 mod error;
 pub(crate) mod guests;
 pub(crate) mod hot_plug;

@@ -19,6 +19,7 @@ pub mod observe;
 pub(crate) mod operations;
 pub(crate) mod outside_copy;
 pub mod paths;
+pub(crate) mod protections;
 pub(crate) mod pveproxy;
 pub(crate) mod saved_files;
 pub(crate) mod server_log;

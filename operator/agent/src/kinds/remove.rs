@@ -1,9 +1,9 @@
 //! Removes a node: the host that leaves, and the references to it in /etc/pve (facts/pve.md 4.1).
 //!
-//! Nothing is deleted. corosync's configuration and keys are archived first, so that a reboot cannot
-//! make the host a member again. The database is archived too, unless the host becomes standalone.
-//! Then it is backed up and keeps the guests, and the cluster and the other nodes are removed from
-//! it (facts/pve.md 4.2). Every step is idempotent.
+//! corosync's configuration and keys are archived first, so that a reboot cannot make the host a member
+//! again. The database is archived too, unless the host becomes standalone. Then it is backed up and keeps
+//! the guests, and the cluster and the other nodes are removed from it (facts/pve.md 4.2). The cluster's
+//! secrets are erased last, when nothing can be rolled back any more (ADR 5). Every step is idempotent.
 
 use std::collections::BTreeSet;
 
@@ -20,11 +20,12 @@ use pvecm_core::pve::references::{Reference, ReferenceKind, remove_node};
 use pvecm_core::situation::separation::outlasts_removal;
 
 use super::qdevice::decommission;
-use crate::host::guest_import;
+use crate::history::erasure::erase_cluster;
 use crate::host::inventory::read_inventory;
 use crate::host::observe::observe;
+use crate::host::{guest_import, protections};
 use crate::kinds::ha;
-use crate::ports::{Arrival, FileOperation, Host, Unit};
+use crate::ports::{Arrival, FileOperation, Host, HostError, Unit};
 use crate::stage::daemons::{end_local_pmxcfs, stop_units};
 use crate::stage::error::{ActionError, StageError, not_started};
 use crate::stage::task::Task;
@@ -100,7 +101,7 @@ fn keep_keys(host: &Host, task: &Task<'_>) {
     }
 }
 
-/// Archives the cluster's files and starts pmxcfs with a new, standalone database.
+/// Starts pmxcfs with a new, standalone database, and erases the cluster's secrets.
 pub async fn archive(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     let name = host.machine.hostname();
     let text = &task.pending.stage.config.text;
@@ -109,8 +110,28 @@ pub async fn archive(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
     if !task.pending.claim.removed_as_dead {
         database::check_before_leaving(host).await.map_err(not_started)?;
     }
-    let moved = move_all(host, task).await;
-    moved.map_err(ActionError::Failed)
+    move_all(host, task).await.map_err(ActionError::Failed)?;
+    finish_removal(host).map_err(ActionError::Unfinished)
+}
+
+/// The last steps of a removal, on the empty host. One that fails holds up no other.
+pub fn finish_removal(host: &Host) -> Result<(), StageError> {
+    let protected = restore_protections(host);
+    let keys = erase_keys(host);
+    let backups = host.disk.erase_cluster_files(&host.machine.hostname());
+    let backups =
+        backups.map_err(FileOperation::Delete.of("the backups of the cluster's database"));
+    let history = erase_cluster(host);
+    protected.and(keys).and(backups)?;
+    Ok(history?)
+}
+
+fn restore_protections(host: &Host) -> Result<(), HostError> {
+    protections::restore(host).map_err(FileOperation::Restore.of("the host's firewall rules"))
+}
+
+fn erase_keys(host: &Host) -> Result<(), HostError> {
+    host.disk.erase_corosync_keys().map_err(FileOperation::Delete.of("the backups of the authkey"))
 }
 
 async fn move_all(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
@@ -123,9 +144,12 @@ async fn move_all(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     // now, and the backup from its join has them.
     guest_import::discard(host).map_err(&describe)?;
     host.disk.set_corosync_aside(attempt).map_err(&describe)?;
+    protections::save(host).map_err(&describe)?;
     host.disk.set_database_aside(attempt).map_err(&describe)?;
     host.trust.take_kept_keys().map_err(FileOperation::Restore.of("root's authorized SSH keys"))?;
     host.services.start(Unit::PveCluster).await?;
+    // The web interface accepts a login as soon as it has its keys.
+    let _repeated_by_finish_removal = restore_protections(host);
     create_certificates(host).await;
     ha::start_after_leaving(host).await;
     decommission(host, attempt).await
@@ -276,7 +300,8 @@ pub(super) async fn become_standalone(
     match alone {
         Ok(leftover) => {
             ha::start_after_leaving(host).await;
-            leftover.map_or(Ok(()), |why| Err(ActionError::Unfinished(why)))
+            let erased = erase_keys(host).err().map(StageError::from);
+            leftover.or(erased).map_or(Ok(()), |why| Err(ActionError::Unfinished(why)))
         }
         Err(why) => {
             Err(ActionError::after(why, "the rollback", restore_database(host, task).await))
@@ -284,8 +309,9 @@ pub(super) async fn become_standalone(
     }
 }
 
-/// Archives what a separation has left of the other nodes, on the standalone host.
+/// Clears away what a separation has left of the cluster, on the standalone host.
 pub fn finish_separation(host: &Host) -> Result<(), StageError> {
+    erase_keys(host)?;
     guests::check_staying(host)?;
     let archived = host.node_files.archive_other_nodes(&BTreeSet::new(), &[]);
     Ok(archived.map_err(FileOperation::Archive.of("the other nodes' files"))?)

@@ -29,6 +29,8 @@ pub enum DiskFile {
     ClusterMemory,
     /// /var/lib/pvecm-agent/noout.json, mode 0600: the OSDs on which the agent has set `noout`.
     Noout,
+    /// /var/lib/pvecm-agent/protections.json, mode 0600: what a removed host's new /etc/pve is to get.
+    Protections,
 }
 
 impl DiskFile {
@@ -45,6 +47,7 @@ impl DiskFile {
             Self::HistorySettings => "/var/lib/pvecm-agent/history.json",
             Self::ClusterMemory => "/var/lib/pvecm-agent/memory.json",
             Self::Noout => "/var/lib/pvecm-agent/noout.json",
+            Self::Protections => "/var/lib/pvecm-agent/protections.json",
         }
     }
 }
@@ -92,4 +95,9 @@ pub trait Disk: Send + Sync {
     /// Moves corosync.conf, all authkeys and corosync's ring state to the backup directory, if they
     /// exist.
     fn set_corosync_aside(&self, attempt: Attempt) -> io::Result<()>;
+    /// Erases all backups of authkeys and of the QDevice's keys.
+    fn erase_corosync_keys(&self) -> io::Result<()>;
+    /// Erases all backups of a cluster's database, and the saved files of the other nodes. The guests
+    /// of `node` in those databases stay as plain files.
+    fn erase_cluster_files(&self, node: &str) -> io::Result<()>;
 }

@@ -9,6 +9,8 @@ use crate::ports::{DiskFile, Source};
 pub enum Fault {
     /// The guests' processes cannot be listed.
     ProcessesUnreadable,
+    /// A backup of the database cannot be read.
+    BackupsUnreadable,
     /// pmxcfs refuses to archive a file of another node.
     ArchiveRefused,
     /// corosync's unit fails to start.

@@ -83,6 +83,8 @@ pub struct World {
     /// The nodes whose directories and keys were archived.
     pub archive: Option<BTreeSet<NodeName>>,
     pub set_aside: BTreeMap<DiskFile, Vec<u8>>,
+    /// The backups of the cluster's database were erased.
+    pub are_backups_erased: bool,
     /// The backups of files that a repair replaced.
     pub rejected: BTreeMap<Rejected, Vec<u8>>,
     /// The other members.
@@ -287,6 +289,11 @@ impl Disk for FakeHost {
         let mut world = self.world();
         let files = std::mem::take(&mut world.guest_files);
         world.other_files.clear();
+        // A host without a corosync.conf leaves, and no cluster fills its next database.
+        if !world.disk.contains_key(&DiskFile::Conf) && world.history.database.is_some() {
+            world.history.database = Some(Database::default().in_file("empty"));
+            world.pmxcfs_conf = None;
+        }
         if world.database_aside.replace(attempt) != Some(attempt) {
             world.guest_files_aside = files;
         }
@@ -311,8 +318,21 @@ impl Disk for FakeHost {
     }
     fn set_corosync_aside(&self, _: Attempt) -> io::Result<()> {
         let mut world = self.world();
-        let files = std::mem::take(&mut world.disk);
+        let mut files = std::mem::take(&mut world.disk);
+        world.disk.extend(files.remove_entry(&DiskFile::Protections));
         world.set_aside.extend(files);
+        Ok(())
+    }
+    fn erase_corosync_keys(&self) -> io::Result<()> {
+        self.world().set_aside.retain(|file, _| *file == DiskFile::Conf);
+        Ok(())
+    }
+    fn erase_cluster_files(&self, _: &str) -> io::Result<()> {
+        let mut world = self.world();
+        if world.has(Fault::BackupsUnreadable) {
+            return Err(nix::Error::EIO.into());
+        }
+        world.are_backups_erased = true;
         Ok(())
     }
     fn bring_database_back(&self, attempt: Attempt) -> io::Result<()> {

@@ -15,6 +15,7 @@ pub mod latin1;
 pub mod node_settings;
 #[doc(hidden)]
 pub mod outside_copy;
+pub mod protections;
 pub mod references;
 pub(crate) mod schema;
 pub(crate) mod sections;

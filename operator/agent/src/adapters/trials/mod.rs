@@ -19,7 +19,7 @@ use pvecm_core::pve::datacenter::{Document, Traffic, TransferType};
 
 use self::refusals::Refusals;
 use super::cluster_file::read_cluster_file;
-use super::file_history::database_version;
+use super::database::database_version;
 use super::pmxcfs::RealPmxcfs;
 use crate::ports::Trials;
 

@@ -53,3 +53,18 @@ fn the_nodes_of_a_later_cluster_are_no_leftovers_of_a_separation() {
     assert_eq!(agent.ledger_file.ledger().separation_error, None);
     assert_eq!(fake.world().archive, None);
 }
+
+#[test]
+fn only_an_emptied_host_erases_the_backups_that_its_last_stage_has_left() {
+    for was_emptied in [true, false] {
+        let fake = FakeHost::fresh();
+        let mut agent = agent_on(&fake, "n1", empty_ledger());
+        let unfinished = |ledger: &mut Ledger| {
+            (ledger.was_emptied, ledger.separation_error) = (was_emptied, Some("full".to_owned()));
+        };
+        agent.ledger_file.change(unfinished).unwrap();
+        step(&mut agent);
+        assert_eq!(agent.ledger_file.ledger().separation_error, None);
+        assert_eq!(fake.world().are_backups_erased, was_emptied);
+    }
+}

@@ -29,10 +29,9 @@ use self::source::Source;
 use super::files::ask_on_terminal;
 use crate::history::recorder::Recorder;
 use crate::history::store::Cause;
+use crate::host::outside_copy::RESTORED;
 use crate::ports::{Arrival, Host};
 
-/// `pvecmctl rebuild` reads this directory.
-const RESTORED: &str = "/var/lib/pvecm-agent/restored";
 const UNCHANGED: &str = "nothing was changed";
 
 /// The `copy` commands.

@@ -144,7 +144,9 @@ pub(super) fn finish_separation(
     host: &Host,
     ledger_file: &mut LedgerFile,
 ) -> Result<(), LedgerError> {
-    let finish = |host: &Host| remove::finish_separation(host).err().map(|why| why.to_string());
+    let was_emptied = ledger_file.ledger().was_emptied;
+    let finish = if was_emptied { remove::finish_removal } else { remove::finish_separation };
+    let finish = move |host: &Host| finish(host).err().map(|why| why.to_string());
     match host.ask(Source::Pmxcfs, finish) {
         Ok(error) if error != ledger_file.ledger().separation_error => {
             ledger_file.change(|ledger| ledger.separation_error = error)

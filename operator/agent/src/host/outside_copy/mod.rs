@@ -6,3 +6,6 @@ pub(crate) mod hold;
 pub(crate) mod old_machines;
 pub(crate) mod record;
 pub(crate) mod settings;
+
+/// The agent's files from a restored copy. `pvecmctl rebuild` reads this directory.
+pub(crate) const RESTORED: &str = "/var/lib/pvecm-agent/restored";

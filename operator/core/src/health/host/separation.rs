@@ -1,4 +1,4 @@
-//! A separation from the cluster that this host has not finished.
+//! A removal or a separation from the cluster that this host has not finished.
 
 use super::facts::HostFacts;
 use crate::reason::code::Code;
@@ -10,14 +10,17 @@ pub(super) fn stranded(facts: &HostFacts<'_>) -> Option<Problem> {
     let is_standalone = facts.state.mounted && facts.state.pmxcfs_conf.is_none();
     let cause = facts.ledger.separation_error.as_ref();
     let cause = cause.filter(|_| !is_standalone && facts.state.corosync.is_none())?;
-    let evidence = format!(
-        "Its database has the only current configurations of its guests. The error is: {cause}."
-    );
+    let at_stake = if facts.ledger.was_emptied {
+        "It still has the cluster's secrets"
+    } else {
+        "Its database has the only current configurations of its guests"
+    };
+    let evidence = format!("{at_stake}. The error is: {cause}.");
     let next = format!("remove the cause of that error, and run {STEP}");
     Some(unfinished(facts).because(evidence).then_use(next, [Means::command("retry")]))
 }
 
-/// The host runs alone, and still has files of the other nodes.
+/// The host runs alone, and still has files of the cluster.
 pub(super) fn leftovers(facts: &HostFacts<'_>) -> Option<Problem> {
     let cause =
         facts.ledger.separation_error.as_ref().filter(|_| facts.state.corosync.is_none())?;

@@ -264,7 +264,7 @@ pub fn finish_summary(gone: Member<'_>) -> String {
 
 fn leave(builder: &mut PlanBuilder<'_>, host: &HostName, alone: Option<&BTreeSet<String>>) {
     let (summary, action) = match alone {
-        None => (format!("Archive the cluster files on {host}"), Action::LeaveCluster {}),
+        None => (format!("Remove the cluster's files from {host}"), Action::LeaveCluster {}),
         Some(shared_storages) => (
             format!("Remove the cluster and the other nodes from the database of {host}"),
             Action::Separate { shared_storages: shared_storages.clone() },

@@ -82,7 +82,11 @@ pub struct Ledger {
     /// This host became standalone without quorum, so the other nodes still list it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub detached: bool,
-    /// Why this host's separation from its cluster is unfinished.
+    /// This host gave up its database when it last left a cluster, so it needs none of that cluster's
+    /// secrets.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub was_emptied: bool,
+    /// Why this host's removal or separation from its cluster is unfinished.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub separation_error: Option<String>,
     /// The nodes that were removed from this host's cluster.
@@ -372,17 +376,20 @@ impl Ledger {
         }
     }
 
-    /// Records the error of a separation. A confirmed one has a message if files of the other nodes
+    /// Records the error of a removal or a separation. A confirmed one has a message if files of the cluster
     /// have stayed. A node that has failed to detach is still a member.
     fn note_separation(&mut self, me: &HostName, last: &Last) {
         let Some(Pending { stage, .. }) = &self.pending else { return };
         let is_confirmed = last.result == StageResult::Confirmed;
         let separates = |action: &Action| match action {
-            Action::Separate { .. } => last.result != StageResult::Refused,
-            Action::LeaveCluster {} | Action::Repair(RepairAction::Detach { .. }) => is_confirmed,
+            Action::LeaveCluster {} | Action::Separate { .. } => {
+                last.result != StageResult::Refused
+            }
+            Action::Repair(RepairAction::Detach { .. }) => is_confirmed,
             _other => false,
         };
         if stage.actions.get(me).into_iter().flatten().any(separates) {
+            self.was_emptied = stage.has_action(&Action::LeaveCluster {});
             self.separation_error = Some(last.message.clone()).filter(|it| !it.is_empty());
         }
     }

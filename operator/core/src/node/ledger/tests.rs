@@ -242,3 +242,15 @@ fn a_separation_is_unfinished_until_it_is_confirmed_without_an_error() {
         assert_eq!(ledger.separation_error.as_deref(), Some(message).filter(|it| !it.is_empty()));
     }
 }
+
+#[test]
+fn a_removal_that_fails_halfway_is_left_to_the_agent() {
+    let mut ledger = Ledger::default();
+    let mut failed = end(StageResult::Failed);
+    failed.last.message = "full".to_owned();
+    run(&mut ledger, Course::Local, Action::LeaveCluster {}, failed);
+    assert!(ledger.was_emptied && ledger.separation_error.is_some());
+    let separate = Action::Separate { shared_storages: BTreeSet::new() };
+    run(&mut ledger, Course::Local, separate, end(StageResult::Confirmed));
+    assert!(!ledger.was_emptied);
+}

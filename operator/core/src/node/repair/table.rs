@@ -42,7 +42,7 @@ pub enum Repair {
     /// Give the cluster this new member's SSH keys and get its certificate. corosync needs neither,
     /// so the node stays a member if this fails.
     ShareSshKeys,
-    /// Archive the files of the other nodes that a separation has failed to archive.
+    /// Archive or erase the files of the cluster that a separation or a removal has left behind.
     FinishSeparation,
     /// Store the other nodes' management addresses, so that at boot this host can ask them whether
     /// corosync.conf has changed. pmxcfs learns the addresses through corosync, so /etc/pve does

@@ -26,7 +26,7 @@ fn removes_a_dead_node_and_rotates_the_authkey() {
     let output = round(&mut world);
     assert!(output.contains("Remove n4 (node 4) from the nodelist"), "{output}");
     assert!(
-        !output.contains("Stop corosync") && !output.contains("Archive the cluster files on n4"),
+        !output.contains("Stop corosync") && !output.contains("Remove the cluster's files from n4"),
         "{output}"
     );
     assert_eq!(world.text().nodes.len(), 3);
@@ -64,7 +64,7 @@ fn a_dead_node_that_returns_archives_its_files_despite_old_guests() {
     back.members.clear();
     back.guests = [100].into();
     let output = round(&mut world);
-    assert!(output.contains("Archive the cluster files on n4"), "{output}");
+    assert!(output.contains("Remove the cluster's files from n4"), "{output}");
 }
 
 #[test]

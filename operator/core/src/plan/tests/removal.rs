@@ -157,7 +157,7 @@ fn finishes_a_removal_after_all_other_changes() {
     disconnected.host(4).connected = false;
     settles(&disconnected);
     let output = round(&mut world);
-    assert!(output.contains("Archive the cluster files on n4"), "{output}");
+    assert!(output.contains("Remove the cluster's files from n4"), "{output}");
     assert!(world.host(4).is_empty());
     settles(&world);
 }
@@ -209,7 +209,7 @@ fn a_node_that_is_added_again_finishes_its_removal_before_it_joins() {
     let planned = world.propose();
     assert_eq!(planned.report.waiting_for, ["Join n4 to the cluster"]);
     let output = round(&mut world);
-    assert!(output.contains("Archive the cluster files on n4"), "{output}");
+    assert!(output.contains("Remove the cluster's files from n4"), "{output}");
     let output = round(&mut world);
     assert!(output.contains("Add n4 to the nodelist as node 5"), "{output}");
     settles(&world);
@@ -225,7 +225,7 @@ fn a_removed_node_that_received_the_new_nodelist_can_rejoin() {
     world.host(4).disk_file = file;
     let planned = world.propose();
     assert_eq!(planned.report.waiting_for, ["Join n4 to the cluster"], "{:?}", planned.report);
-    assert!(round(&mut world).contains("Archive the cluster files on n4"));
+    assert!(round(&mut world).contains("Remove the cluster's files from n4"));
 }
 
 /// n5 is removed and disconnected, and its old file still lists n4.
@@ -236,7 +236,7 @@ fn an_outdated_file_does_not_repeat_a_finished_removal() {
     world.host(5).connected = false;
     world.desired.nodes.pop();
     let output = round(&mut world);
-    assert!(output.contains("Archive the cluster files on n4"), "{output}");
+    assert!(output.contains("Remove the cluster's files from n4"), "{output}");
     settles(&world);
 }
 

@@ -266,6 +266,14 @@ impl Disk for Port {
         self.effect(|world| world.hosts[self.at].disk.clear());
         Ok(())
     }
+    /// The model keeps no copy of a key.
+    fn erase_corosync_keys(&self) -> io::Result<()> {
+        Ok(())
+    }
+    fn erase_cluster_files(&self, _: &str) -> io::Result<()> {
+        self.shared.with(|world| world.hosts[self.at].aside.take_if(|(_, db)| db.conf.is_some()));
+        Ok(())
+    }
     fn bring_database_back(&self, attempt: Attempt) -> io::Result<()> {
         self.effect(|world| {
             let host = &mut world.hosts[self.at];

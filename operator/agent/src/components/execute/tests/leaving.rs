@@ -6,8 +6,10 @@ use pvecm_core::node::removal::check_removed_nodes_stopped;
 use pvecm_core::pve::references::ReferenceKind;
 
 use super::*;
+use crate::history::recorder::Recorder;
+use crate::history::store::{Cause, Store};
 use crate::kinds::remove::check_removed_nodes_not_needed;
-use crate::ports::Arrival;
+use crate::ports::{Arrival, Content, FileHistory as _};
 use crate::stage::conf_file::{write, write_back};
 
 pub(super) fn listing(version: u64, nodes: &[u32]) -> ConfText {
@@ -133,15 +135,67 @@ fn host_that_cannot_stop_stays_a_member() {
 }
 
 #[test]
-fn leaving_archives_the_cluster_files_and_starts_standalone() {
+fn leaving_erases_the_clusters_secrets_and_starts_standalone() {
     let fake = member();
     stop(&fake).unwrap();
     archive(&fake).unwrap();
     let world = fake.world();
     assert!(world.disk.is_empty(), "corosync's files must be gone");
-    assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
+    assert!(!world.set_aside.contains_key(&DiskFile::Authkey) && world.are_backups_erased);
     assert_eq!(world.set_aside[&DiskFile::Conf], listing(1, &[1, 2]).text.as_bytes());
     assert!(world.database_aside.is_some() && world.pmxcfs_runs && !world.corosync_runs);
+}
+
+const CLUSTER_FIREWALL: (&str, &[u8]) = ("firewall/cluster.fw", b"[OPTIONS]\nenable: 1\n# \xfc\n");
+const HOST_FIREWALL: (&str, &[u8]) = ("nodes/n1/host.fw", b"[RULES]\nIN SSH(DROP)\n");
+
+/// A member with a firewall and a second factor, whose history has all its files.
+fn protected_member() -> FakeHost {
+    let fake = member();
+    let conf = listing(1, &[1, 2]).text;
+    for (path, bytes) in [
+        ("corosync.conf", conf.as_bytes()),
+        CLUSTER_FIREWALL,
+        HOST_FIREWALL,
+        ("priv/tfa.cfg", br#"{"users": {"root@pam": {"totp": [{"entry": "hunter2"}]}}}"#),
+        ("nodes/n2/qemu-server/200.conf", b"cipassword: hunter2\n"),
+    ] {
+        fake.write_path(path, &Content::File(bytes.to_vec())).unwrap();
+    }
+    Recorder::record_now(&fake.host(), Cause::First).unwrap();
+    fake
+}
+
+fn history_has_secret(fake: &FakeHost) -> bool {
+    let path = fake.world().history.directory.as_ref().unwrap().path().join("history.db");
+    std::fs::read(path).unwrap().windows(7).any(|bytes| bytes == b"hunter2")
+}
+
+#[test]
+fn a_removed_host_keeps_its_firewall_and_disables_a_login_that_had_a_second_factor() {
+    let fake = protected_member();
+    stop(&fake).unwrap();
+    let root = ("user.cfg", &b"user:root@pam:0:0::::::\n"[..]);
+    let expected = [CLUSTER_FIREWALL, HOST_FIREWALL, root];
+    let expected = BTreeMap::from(expected.map(|(path, bytes)| (path.to_owned(), bytes.to_vec())));
+    for _attempt in 0..2 {
+        archive(&fake).unwrap();
+        assert_eq!(fake.world().history.database.as_ref().unwrap().files(), expected);
+    }
+}
+
+#[test]
+fn the_secrets_stay_until_the_removal_is_confirmed_and_then_leave_the_history() {
+    let fake = protected_member();
+    stop(&fake).unwrap();
+    act(&fake, listing(2, &[1, 2]), Action::LeaveCluster {}).unwrap_err();
+    assert!(history_has_secret(&fake) && !fake.world().are_backups_erased);
+    assert_eq!(fake.world().disk[&DiskFile::Authkey], b"key");
+    fake.world().inject(Fault::BackupsUnreadable);
+    assert!(matches!(archive(&fake), Err(ActionError::Unfinished(_))));
+    assert!(!history_has_secret(&fake));
+    let paths = Store::open(&fake.host()).unwrap().paths().unwrap();
+    assert_eq!(paths, [CLUSTER_FIREWALL.0, HOST_FIREWALL.0, "user.cfg"], "a new history begins");
 }
 
 #[test]

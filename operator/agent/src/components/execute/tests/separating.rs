@@ -51,7 +51,7 @@ fn host_with_guests_becomes_standalone_with_its_database() {
     assert_eq!(observed.inventory.unwrap().guests, [100].into());
     let world = fake.world();
     assert!(world.disk.is_empty(), "corosync's files must be gone");
-    assert_eq!(world.set_aside[&DiskFile::Authkey], b"key");
+    assert!(!world.set_aside.contains_key(&DiskFile::Authkey) && !world.are_backups_erased);
     let peers: Vec<_> = world.archive.iter().flatten().map(ToString::to_string).collect();
     assert_eq!(peers, ["n1", "n2"]);
     assert_eq!(world.database_aside, None, "the database must stay in use");
