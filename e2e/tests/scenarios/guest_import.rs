@@ -100,6 +100,7 @@ fn a_lost_reference_stops_the_join_until_it_is_accepted() -> Result<()> {
     let lab = pair_and_joiner("references")?;
     let n3 = lab.host("n3")?;
     n3.sh("mkdir -p /etc/pve/priv/storage && printf hunter2 > /etc/pve/priv/storage/vault.enc")?;
+    write(&n3, "/etc/pve/jobs.cfg", "vzdump: daily\n\tvmid 100\n")?;
     write(&n3, "/etc/pve/firewall/cluster.fw", "[OPTIONS]\nenable: 1\n")?;
     let reported = || get(&lab, &["pvehost", "n3"]).map(|host| host.to_string());
     wait_until(LONG, "n3 to report its firewall", || {
@@ -122,6 +123,10 @@ fn a_lost_reference_stops_the_join_until_it_is_accepted() -> Result<()> {
     wait_ended(&lab, &change)?;
     wait_ready(&lab, LONG)?;
     assert_imported(&lab)?;
+    let n1 = lab.host("n1")?;
+    n1.sh("grep -qx hunter2 /etc/pve/priv/pvecm-imported/n3-*-vault.enc")?;
+    let jobs = n1.run(&["cat", "/etc/pve/jobs.cfg"])?;
+    ensure!(jobs == "\nvzdump: daily\n\tvmid 100\n\tnode n3\n", "{jobs}");
     n3.sh("grep -qx hunter2 /var/lib/pve-cluster/backup/before-change-*.vault.enc").map(drop)
 }
 

@@ -19,8 +19,8 @@ use pvecm_core::pve::references::ReferenceKind;
 use pvecm_core::situation::catalog::{self, Catalog, NODE_FILES};
 
 use crate::host::catalog::read_catalog;
-use crate::host::guest_rule;
 use crate::host::used_ids::UsedIds;
+use crate::host::{backup_import, guest_rule};
 use crate::ports::{Content, Host};
 
 const LOCK_TIMEOUT_MS: u64 = 5_000;
@@ -138,8 +138,9 @@ fn stage_node_files(host: &Host) -> io::Result<()> {
     if let Some(used) = host.guest_files.read_path(USED_GUEST_IDS)? {
         host.guest_files.stage_named(USED_IDS, Some(&used))?;
     }
-    let catalog = serde_json::to_vec(&read_catalog(host, &BTreeSet::new())?)?;
-    host.guest_files.stage_named(CATALOG, Some(&catalog))
+    let catalog = read_catalog(host, &BTreeSet::new())?;
+    backup_import::stage(host, &catalog)?;
+    host.guest_files.stage_named(CATALOG, Some(&serde_json::to_vec(&catalog)?))
 }
 
 fn node_path(host: &Host, name: &str) -> String {
@@ -216,6 +217,8 @@ pub async fn import(host: &Host) -> Result<(), ImportError> {
     import_used_ids(host)?;
     merged_storages(host)?;
     let conflicts = import_guests(host)?;
+    // The import counts as finished once the storages are unstaged, so they come last.
+    backup_import::import(host, &staged_catalog(host)?.unwrap_or_default())?;
     import_storages(host).await?;
     refuse(conflicts)?;
     Ok(discard(host)?)

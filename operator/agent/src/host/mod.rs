@@ -1,6 +1,7 @@
 //! Reads and changes this host through the ports. Stages, self-repairs and commands share it.
 
 pub(crate) mod backoff;
+mod backup_import;
 pub(crate) mod catalog;
 pub(crate) mod ceph;
 pub mod encryption;

@@ -1,4 +1,4 @@
-//! Compares the database of each host that a plan joins with the cluster's. It refuses an import
+//! Compares the database of each host that a plan joins with the cluster's. It refuses a join
 //! with conflicts, and writes into the plan what each host loses.
 
 use std::collections::BTreeSet;
@@ -11,7 +11,8 @@ use crate::reason::blocker::Blocker;
 use crate::reason::{Field, Obstacle, Remark, STEP, Step};
 use crate::situation::Situation;
 use crate::situation::catalog::{
-    CatalogReport, Conflict, HostCatalog, Node, hidden_content, join_conflicts, losses, notes,
+    CatalogReport, Conflict, HostCatalog, Node, backup_conflicts, hidden_content, join_conflicts,
+    losses, notes,
 };
 use crate::situation::observed::{HostView, ObservedCluster};
 
@@ -59,6 +60,11 @@ impl JoinReview<'_> {
             };
             if joiner.view.import.is_requested {
                 remarks.extend(self.check_import(host, joiner, &members).transpose());
+            } else if let Some((own, cluster)) =
+                joiner.catalog.zip(members.first().and_then(|member| member.catalog))
+            {
+                let conflicts = backup_conflicts(own, cluster, &joiner.view.hostname, false);
+                remarks.extend(self.judge(host, "join", conflicts).transpose());
             }
             remarks.extend(self.describe(host, joiner, members.first()).into_iter().map(Ok));
         }
@@ -79,7 +85,7 @@ impl JoinReview<'_> {
         Some(Node::new(host.as_str(), observed.hosts.get(host)?, catalog))
     }
 
-    /// Refuses the conflicts that are not accepted, and describes the others.
+    /// Compares everything that the guests need, once all of it is known.
     fn check_import(
         self,
         host: &HostName,
@@ -95,12 +101,22 @@ impl JoinReview<'_> {
             }
             self.0.catalogs.get(name).map_or(Ok(()), |known| refuse_unknown(host, name, known))?;
         }
+        self.judge(host, "join with its guests", join_conflicts(joiner, members))
+    }
+
+    /// Refuses the conflicts that are not accepted, and describes the others.
+    fn judge(
+        self,
+        host: &HostName,
+        action: &str,
+        conflicts: Vec<Conflict>,
+    ) -> Result<Option<Remark>, Obstacle> {
         let nothing = BTreeSet::new();
         let accepted = self.0.catalogs.get(host).map_or(&nothing, |known| &known.accepted);
         let (accepted, open): (Vec<_>, Vec<_>) =
-            join_conflicts(joiner, members).into_iter().partition(|it| it.is_accepted(accepted));
+            conflicts.into_iter().partition(|it| it.is_accepted(accepted));
         if let Some((first, others)) = open.split_first() {
-            return Err(refusal(host, first, others));
+            return Err(refusal(host, action, first, others));
         }
         let names = listed(accepted.iter().filter_map(|conflict| conflict.name.as_ref()));
         Ok((!names.is_empty()).then(|| Remark::loss(format!("accepted losses: {names}"))))
@@ -114,8 +130,10 @@ impl JoinReview<'_> {
         };
         let node = &joiner.view.hostname;
         let lost = losses(own, cluster, node, joiner.view.import.is_requested);
-        let mut remarks: Vec<_> =
-            notes(own, cluster, node).into_iter().map(Remark::warning).collect();
+        let mut remarks: Vec<_> = notes(own, cluster, node, joiner.view.import.is_requested)
+            .into_iter()
+            .map(Remark::warning)
+            .collect();
         if let Some(member) = member.filter(|_| joiner.view.import.is_requested) {
             remarks.extend(hidden_content(joiner, *member).into_iter().map(Remark::warning));
         }
@@ -156,12 +174,12 @@ fn refuse_unknown(joiner: &HostName, host: &HostName, known: &HostCatalog) -> Re
 }
 
 /// Names the conflicts, and the way out of the first.
-fn refusal(host: &HostName, first: &Conflict, others: &[Conflict]) -> Obstacle {
+fn refusal(host: &HostName, action: &str, first: &Conflict, others: &[Conflict]) -> Obstacle {
     let cure =
         first.name.clone().map(|name| Field::of_host(host, "acceptedLosses").add(vec![name]));
     let accept = cure.as_ref().map(|_| format!(", or accept the loss: {STEP}"));
     let step = format!("; next step: {}{}", first.remedy, accept.unwrap_or_default());
-    let mut message = format!("{host} cannot join with its guests: {}", first.problem);
+    let mut message = format!("{host} cannot {action}: {}", first.problem);
     let others: Vec<_> = others.iter().map(|conflict| conflict.problem.clone()).collect();
     let ending = Step::sentence(&Step::fill(&step, cure.clone()));
     append(&mut message, &others, MOST_CHARS.saturating_sub(ending.len()));

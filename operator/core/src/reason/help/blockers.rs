@@ -95,7 +95,8 @@ pages! { Blocker:
     }
     ImportConflict {
         means: "A host is to join with its guests, but one of its guest IDs is in use in the \
-            cluster, or something that its guests refer to is missing or different there.",
+            cluster, or something that its guests refer to is missing or different there. Or a \
+            join would leave the host's backup job or its key of encrypted backups behind.",
         prevents: "Two guests would have the same ID, or a guest would lose its disks, its firewall \
             rules, its devices or its backups.",
         act: "Run `kubectl pvecm merge-check HOST CLUSTER`. It lists \

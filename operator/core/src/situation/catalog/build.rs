@@ -8,7 +8,7 @@ use super::guest::GuestReferences;
 use super::losses::{ALL_FILES, OTHER_SECTION_FILES, describe_files, unimported};
 use super::model::{Catalog, Files, Settings, entry_name, files_in, split_name, text};
 use super::other_files::other_files;
-use super::{free_ids, stale, storage, volumes};
+use super::{backups, free_ids, stale, storage, volumes};
 use crate::pve::history::paths::USED_GUEST_IDS;
 use crate::pve::outside_copy::restore::{COPY_RECORD, signed_key_name};
 
@@ -74,6 +74,7 @@ impl Catalog {
         definitions::define_vnets(&mut catalog, files);
         free_ids::define(&mut catalog, files);
         stale::define_pruning_jobs(&mut catalog, files);
+        backups::define_jobs(&mut catalog, files, node, owners);
         stale::find(&mut catalog, files, |id| owners.contains_key(&id));
         catalog.add_files(files, node);
         catalog.add_other_files(files, node, owners);
@@ -84,7 +85,7 @@ impl Catalog {
 
     fn add_files(&mut self, files: &Files, node: &str) {
         for (name, _) in files_in(files, KEY_DIRECTORY).filter(|(name, _)| is_storage_key(name)) {
-            self.define("storage-key", name, Settings::new());
+            backups::define_key(self, name);
         }
         for name in files.keys().filter_map(|path| signed_key_name(path)) {
             self.define("copy-key", name, Settings::new());

@@ -2,39 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use super::backups::backup_conflicts;
+use super::conflict::Conflict;
 use super::firewall::{ENABLE, UNKNOWN_OPTIONS};
 use super::model::{Catalog, Settings, differing_keys, entry_name, is_available, split_name};
 use super::storage::{KEEP_ALL, RETENTION};
 use crate::pve::guest_import::listed;
-
-/// Something that keeps a host from joining with its guests.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Conflict {
-    /// The name for `spec.acceptedLosses`, or `None` if the conflict cannot be accepted.
-    pub name: Option<String>,
-    /// What would go wrong.
-    pub problem: String,
-    /// How to resolve it without a loss.
-    pub remedy: String,
-}
-
-impl Conflict {
-    pub(super) fn firm(problem: String, remedy: impl Into<String>) -> Self {
-        Self { name: None, problem, remedy: remedy.into() }
-    }
-
-    fn named(name: &str, problem: &str, remedy: impl Into<String>) -> Self {
-        let problem = format!("{name} {problem}");
-        Self { name: Some(name.to_owned()), problem, remedy: remedy.into() }
-    }
-
-    /// Whether one of these names accepts it.
-    #[must_use]
-    pub fn is_accepted(&self, accepted: &BTreeSet<String>) -> bool {
-        self.name.as_ref().is_some_and(|name| accepted.contains(name))
-    }
-}
 
 /// Returns what would mean something else to the `guests` of `node` after its join. The storages
 /// that the host uses are left to [`crate::pve::guest_import::storage`], which merges them.
@@ -50,6 +23,7 @@ pub fn conflicts(
     found.extend(sides.unknown_firewall_options());
     let uses = own.uses.iter().filter(|(name, _)| *name != ENABLE);
     found.extend(uses.filter_map(|(name, users)| sides.reference(name, users)));
+    found.extend(backup_conflicts(own, cluster, node, true));
     if !guests.is_empty() {
         found.extend(own.of_kind("retention").filter_map(|(id, kept)| sides.retention(id, kept)));
         let jobs = cluster.of_kind("backup-job");

@@ -1,6 +1,7 @@
 //! All conflicts between a host that joins with its guests and the members of a cluster.
 
-use super::compare::{Conflict, conflicts, difference};
+use super::compare::{conflicts, difference};
+use super::conflict::Conflict;
 use super::model::{Catalog, entry_name};
 use super::storage::is_same_place;
 use super::volumes::{foreign_owners, is_linked_clone};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use super::backups::{IMPORTED_KEYS, added_and_lost_jobs};
 use super::model::{
     Catalog, Files, Settings, differing_keys, entry_name, files_in, is_available, text,
 };
-use super::stale::backup_jobs;
 use crate::pve::sections::sections;
 
 /// The names in one description.
@@ -69,7 +69,6 @@ pub(super) fn unimported(files: &Files, node: &str) -> Vec<String> {
     let has = |path: &str, noun: &str| files.contains_key(path).then(|| noun.to_owned());
     let rest = [
         has("priv/tfa.cfg", "second factors"),
-        describe("backup jobs", backup_jobs(files).iter().map(|(name, _)| name.as_str())),
         describe("datacenter options", options.filter(|key| *key != "keyboard")),
         has(&format!("nodes/{node}/pveproxy-ssl.pem"), "web certificate"),
         describe("ACME files", files_in(files, "priv/acme").map(|(name, _)| name)),
@@ -116,13 +115,25 @@ pub(crate) fn losses(own: &Catalog, cluster: &Catalog, node: &str, imports: bool
     });
     let unlisted = (!own.definitions.contains_key(ALL_FILES))
         .then(|| "unlisted files, if any (upgrade pvecm-agent to list them)".to_owned());
-    definitions.chain(own.unimported.iter().cloned()).chain(unlisted).collect()
+    let [_, jobs] = added_and_lost_jobs(own, cluster, node, imports);
+    let jobs = describe("backup jobs", jobs.into_iter());
+    definitions.chain(jobs).chain(own.unimported.iter().cloned()).chain(unlisted).collect()
 }
 
 /// Describes the other effects of a join that need the administrator's attention.
-pub(crate) fn notes(own: &Catalog, cluster: &Catalog, node: &str) -> Vec<String> {
-    let keys = describe("backup encryption keys", own.of_kind("storage-key").map(|(id, _)| id));
-    let keys = keys.map(|keys| format!("{node} keeps its {keys} in /var/lib/pve-cluster/backup"));
+pub(crate) fn notes(own: &Catalog, cluster: &Catalog, node: &str, imports: bool) -> Vec<String> {
+    let keys = describe("backup encryption keys", own.storage_keys()).map(|keys| {
+        if imports && own.imports_keys() {
+            format!(
+                "{node} brings its {keys} to /etc/pve/{IMPORTED_KEYS}, unless the cluster has them"
+            )
+        } else {
+            format!("{node} keeps its {keys} only in /var/lib/pve-cluster/backup")
+        }
+    });
+    let [jobs, _] = added_and_lost_jobs(own, cluster, node, imports);
+    let jobs = describe("backup jobs", jobs.into_iter());
+    let jobs = jobs.map(|jobs| format!("{node} brings its {jobs}, which then run only there"));
     let is_new = |(id, storage): &(&str, &Settings)| {
         is_available(storage, node)
             && !storage.contains_key("shared")
@@ -136,7 +147,7 @@ pub(crate) fn notes(own: &Catalog, cluster: &Catalog, node: &str) -> Vec<String>
              you restrict their `nodes`"
         )
     });
-    keys.into_iter().chain(local).chain(ended_copy(own, cluster, node)).collect()
+    keys.into_iter().chain(jobs).chain(local).chain(ended_copy(own, cluster, node)).collect()
 }
 
 /// The settings and the signing key of an outside copy are in the database that a join replaces.

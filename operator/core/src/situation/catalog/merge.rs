@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::compare::Conflict;
+use super::conflict::Conflict;
 use super::free_ids::free_ids;
 use super::join::{Node, hidden_content, other_conflicts};
 use super::losses::{losses, notes};
@@ -40,7 +40,7 @@ pub fn compare_clusters(old: &[Node<'_>], new: &[Node<'_>]) -> Vec<HostCompariso
             conflicts.push(Conflict::firm(format!("the cluster has a node named {name}"), remedy));
         }
         conflicts.extend(other_conflicts(*node, new));
-        let mut notes = both.map(|(own, it)| notes(own, it, name)).unwrap_or_default();
+        let mut notes = both.map(|(own, it)| notes(own, it, name, true)).unwrap_or_default();
         notes.extend(new.first().into_iter().flat_map(|member| hidden_content(*node, *member)));
         HostComparison {
             host: node.host.to_owned(),

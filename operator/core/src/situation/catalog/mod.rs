@@ -5,8 +5,10 @@
 //! planner, the joining agent and `merge-check` then make the same comparison: [`conflicts`] for
 //! the references, and `losses` for everything that stays behind.
 
+mod backups;
 mod build;
 mod compare;
+mod conflict;
 mod definitions;
 mod firewall;
 mod free_ids;
@@ -22,8 +24,11 @@ mod storage;
 mod tests;
 mod volumes;
 
+pub(crate) use backups::backup_conflicts;
+pub use backups::{JOBS, imported_jobs, imported_key_path};
 pub use build::{KEY_DIRECTORY, NODE_FILES, directories, is_parsed, is_storage_key};
-pub use compare::{Conflict, conflicts};
+pub use compare::conflicts;
+pub use conflict::Conflict;
 pub use join::Node;
 pub(crate) use join::{hidden_content, join_conflicts};
 pub(crate) use losses::{losses, notes};

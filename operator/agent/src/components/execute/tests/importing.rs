@@ -262,6 +262,42 @@ fn every_join_keeps_the_keys_of_encrypted_backups_as_plain_files() {
 }
 
 #[test]
+fn the_jobs_and_the_keys_are_imported_once_and_replace_none_of_the_clusters() {
+    const THEIRS: &str = "vzdump: daily\n\tvmid 200";
+    let finishes_within = |writes: &u32| {
+        let (fake, pending) = joiner();
+        let own =
+            "vzdump: daily\n\tall 1\n\nvzdump: weekly\n\tnode n1\n\tvmid 100\n\nrealm-sync: ad\n";
+        put(&fake, "jobs.cfg", own);
+        put(&fake, "priv/storage/vault.enc", "own key");
+        put(&fake, "priv/storage/same.enc", "same key");
+        run_join(&fake, &pending).unwrap();
+        set_storages(&fake, NAS);
+        let cluster = [
+            ("jobs.cfg", THEIRS),
+            ("priv/storage/same.enc", "same key"),
+            ("priv/storage/vault.enc", "their key"),
+        ];
+        for (path, text) in cluster {
+            fake.host().history.write_path(path, &Content::File(text.into())).unwrap();
+        }
+        fake.world().import_writes_left = Some(*writes);
+        let is_done = block_on(import(&fake.host())).is_ok();
+        fake.world().import_writes_left = None;
+        block_on(import(&fake.host())).unwrap();
+        let files = fake.world().history.database.as_ref().unwrap().files();
+        let texts: Vec<_> = files.values().map(|bytes| String::from_utf8_lossy(bytes)).collect();
+        let jobs = format!(
+            "{THEIRS}\n\nvzdump: daily-n1\n\tall 1\n\tnode n1\n\nvzdump: weekly\n\tvmid 100\n\tnode n1\n"
+        );
+        assert_eq!(texts, [jobs.as_str(), "own key", "same key", "their key"]);
+        assert!(files.keys().any(|path| path.starts_with("priv/pvecm-imported/n1-")));
+        is_done
+    };
+    assert!((0..50).find(finishes_within).is_some_and(|writes| writes > 10));
+}
+
+#[test]
 fn the_joiner_resolves_its_references_in_the_clusters_own_files() {
     let (fake, pending) = joiner();
     let enabled = "[OPTIONS]\nenable: 1\n";

@@ -1,5 +1,6 @@
 //! Joins as the operator decides them, from the files on both sides. n3 joins n1 and n2.
 
+mod backups;
 mod firewall;
 mod merge;
 mod references;

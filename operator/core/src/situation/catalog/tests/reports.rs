@@ -11,7 +11,7 @@ use crate::situation::host_setup::{HostSetup, Rename};
 const USERS: (&str, &str) = ("user.cfg", "user:root@pam:1:0::::::\nuser:ann@pve:1:0::::::\n");
 const NAS: (&str, &str) = (STORAGES, "nfs: nas\n\tserver 10.0.0.9\n");
 
-fn without_guests(own: Database<'_>, cluster: Database<'_>) -> Join {
+pub(super) fn without_guests(own: Database<'_>, cluster: Database<'_>) -> Join {
     let mut join = Join::of(&[], cluster);
     join.install(3, own, &[]);
     join.world.host(3).import.is_requested = false;
@@ -41,14 +41,13 @@ fn an_import_lists_only_what_stays_behind() {
         (STORAGES, "zfspool: tank\n\tpool tank\n\nnfs: old\n\tdisable\n"),
         (CLUSTER_FW, "[ALIASES]\nsame 10.0.0.1\nours 10.0.0.2\n"),
         ("nodes/n3/host.fw", ""),
-        ("jobs.cfg", "vzdump: daily\n\tvmid 100\n"),
         ("notes.txt", "text"),
     ];
     let plan = Join::of(&own, &[(CLUSTER_FW, "[ALIASES]\nsame 10.0.0.1\n")]).plan();
     assert_eq!(
         plan.stages[0].summary,
         "Check on n3 and n1 that the guests can be imported; n3 loses its storages (old); its \
-         firewall aliases (ours); its backup jobs (daily); its other files (notes.txt)"
+         firewall aliases (ours); its other files (notes.txt)"
     );
 }
 
@@ -83,7 +82,7 @@ fn the_plan_names_a_key_and_no_catalog_has_a_secret() {
         (VM, "cipassword: hunter2\nargs: -spice password=hunter2\n"),
     ];
     let join = Join::of(&own, &[]);
-    let kept = "n3 keeps its backup encryption keys (vault.enc) in /var/lib/pve-cluster/backup";
+    let kept = "n3 brings its backup encryption keys (vault.enc)";
     assert_has(&join.summaries(), kept);
     assert!(!format!("{:?}", join.catalogs).contains("hunter2"));
     assert!(own.iter().all(|(path, _)| !path.starts_with("priv") || !is_parsed(path, |_| true)));
