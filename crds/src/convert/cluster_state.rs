@@ -8,7 +8,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
-use pvecm_core::ids::{ChangeNumber, HostName, LinkNumber};
+use pvecm_core::ids::{ChangeNumber, HostName};
 use pvecm_core::rollout::{
     ClusterRecord, ConfirmedStage, Deletion, HostRecord, ManagedCluster, OpenChange, SecretOffer,
     Witness, WitnessEntry,
@@ -26,7 +26,7 @@ use super::desired::{desired, host_setup};
 use super::host_health;
 use super::maintenance::maintenance;
 use super::name_conflict::first_of_name;
-use super::observed::{met, observed_with_unreadable};
+use super::observed::{add_met, observed_with_unreadable};
 use super::past_configs::texts;
 use super::qdevice::Holder;
 use super::removal::unconfirmed_removals;
@@ -213,10 +213,7 @@ impl ClusterObjects<'_> {
         let named =
             witnesses.iter().find(|(name, _)| cluster.spec.witness() == Some(name.as_str()));
         observed.witness = named.map(|(_, witness)| witness.view.clone());
-        observed.met = met(cluster);
-        let links = cluster.met_spec().into_iter().flat_map(|spec| spec.link_numbers());
-        observed.met_links =
-            links.filter_map(|link| LinkNumber::try_from(u32::try_from(link).ok()?).ok()).collect();
+        add_met(&mut observed, cluster);
         (observed, witnesses)
     }
 }

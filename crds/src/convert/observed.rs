@@ -9,6 +9,7 @@ use pvecm_core::conf::quorum::Votes;
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, HostName};
 use pvecm_core::pve::datacenter::Lines;
 use pvecm_core::pve::inventory::InventoryState;
+use pvecm_core::situation::desired::DesiredCluster;
 use pvecm_core::situation::observed::{HostView, LastSynced, ObservedCluster};
 use pvecm_core::situation::removed_nodes::was_separated_manually;
 
@@ -17,6 +18,7 @@ use pvecm_core::ids::Digest;
 use pvecm_core::situation::observed::FileView;
 
 use super::counters::CounterLimits;
+use super::desired::desired;
 use super::past_configs::{left, read, texts};
 use super::temporary_votes::lent;
 use super::unreadable::unreadable_view;
@@ -104,6 +106,7 @@ pub fn observed_with_unreadable<'a>(
         left: left(changes, uid),
         met: None,
         met_links: BTreeSet::new(),
+        met_datacenter: BTreeMap::new(),
         lent: Votes::new(),
         witness: None,
         secret: None,
@@ -120,6 +123,30 @@ pub fn observed_with_unreadable<'a>(
 pub fn met(cluster: &PveCluster) -> Option<LastSynced> {
     let SpecMet { generation, config_digest, .. } = cluster.status.as_ref()?.met.as_ref()?;
     Some(LastSynced { generation: *generation, digest: config_digest.parse().ok()? })
+}
+
+/// Adds the spec that the cluster last matched. An edit of other fields, such as `rollout.drift` itself,
+/// must not turn a manual edit into a change that the spec asks for.
+pub(super) fn add_met(observed: &mut ObservedCluster, cluster: &PveCluster) {
+    observed.met = met(cluster);
+    let links = cluster.met_spec().into_iter().flat_map(|spec| spec.link_numbers());
+    observed.met_links =
+        links.filter_map(|link| u32::try_from(link).ok()?.try_into().ok()).collect();
+    let Some(last) = observed.met.as_mut() else { return };
+    if Some(last.generation) == cluster.metadata.generation {
+        return;
+    }
+    let Some((earlier, present)) = last_desired(cluster).zip(desired(cluster).ok()) else { return };
+    observed.met_datacenter.clone_from(&earlier.datacenter);
+    if (DesiredCluster { rollout: present.rollout.clone(), ..earlier }) == present {
+        last.generation = present.generation;
+    }
+}
+
+fn last_desired(cluster: &PveCluster) -> Option<DesiredCluster> {
+    let mut earlier = PveCluster::new("", cluster.met_spec()?);
+    earlier.metadata.clone_from(&cluster.metadata);
+    desired(&earlier).ok()
 }
 
 /// A node that was off when its cluster was adopted has never reported. Once it is declared away or

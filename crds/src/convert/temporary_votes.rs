@@ -28,7 +28,14 @@ pub(super) fn lent(changes: &[&PveChange], uid: &str, observed: &ObservedCluster
         let text = stayed.map_or(&last.text, |stage| &stage.config.text);
         let Some(now) = votes(text) else { continue };
         let end = change.spec.plan.stages.last().and_then(|stage| planned(&stage.config));
-        let end = end.unwrap_or_else(|| now.clone());
+        let mut end = end.unwrap_or_else(|| now.clone());
+        // The last node cannot give its vote back without a loss of quorum. It does once another joins.
+        if end.len() == 1 {
+            let start = change.spec.plan.stages.first().and_then(|stage| planned(&stage.config));
+            if start.is_some_and(|start| start.len() > 1) {
+                end = end.into_keys().map(|id| (id, 1)).collect();
+            }
+        }
         for (id, votes) in &now {
             let taken = before.get(id).map_or(0, |before| before.saturating_sub(*votes));
             let known = lent.get(id).map_or(0, |lent: &u32| lent.saturating_sub(taken));

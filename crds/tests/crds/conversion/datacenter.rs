@@ -62,3 +62,33 @@ fn only_successful_changes_leave_datacenter_lines() {
     assert_eq!(left(&change(2, "u2", insecure, "Succeeded")), Some(TransferType::Secure));
     assert_eq!(left(&change(2, "u1", json!({"type": "Default"}), "Succeeded")), None);
 }
+
+#[test]
+fn an_edit_of_other_fields_keeps_what_the_cluster_has_matched() {
+    let matched = json!({"nodes": [{"name": "n1"}], "migration": {"type": "Secure"}});
+    let after = |field: &str, value: Value| {
+        let mut spec = matched.clone();
+        spec[field] = value;
+        let mut cluster = cluster(&spec);
+        let met =
+            json!({"generation": 1, "configDigest": "0".repeat(64), "spec": matched.to_string()});
+        cluster.status = serde_json::from_value(json!({"met": met})).expect("a status");
+        let objects = pvecm_crds::convert::ClusterObjects {
+            namespace: "pve",
+            cluster: Some(&cluster),
+            hosts: Vec::new(),
+            witnesses: Vec::new(),
+            changes: Vec::new(),
+            other_clusters: Vec::new(),
+            secret: None,
+            now: NOW,
+            outcome_age: std::time::Duration::ZERO,
+            awaits_heartbeats: false,
+        };
+        let view = objects.observed();
+        (view.met.map(|met| met.generation), view.met_datacenter.get(&Traffic::Migration).copied())
+    };
+    let secure = Some(TransferWish::Type(TransferType::Secure));
+    assert_eq!(after("rollout", json!({"drift": "Report"})), (Some(4), secure));
+    assert_eq!(after("totem", json!({"tokenMillis": 5000})), (Some(1), secure));
+}

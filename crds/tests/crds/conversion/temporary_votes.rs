@@ -42,3 +42,31 @@ fn temporary_votes_are_tracked_until_a_change_removes_them() {
     assert_eq!(lent(&[broken, (&[1], "Succeeded", 1)]), 0);
     assert_eq!(lent(&[(&[2], "Succeeded", 1)]), 0, "the spec requested them");
 }
+
+/// With its two votes, the loss of n1 would cost a cluster of three its quorum.
+#[test]
+fn the_last_node_of_two_still_owes_its_vote_when_another_is_added_by_hand() {
+    let text = |nodes: &[u32]| {
+        let entry = |id: &u32| {
+            let votes = if *id == 1 { 2 } else { 1 };
+            format!(
+                "node {{\nname: n{id}\nnodeid: {id}\nquorum_votes: {votes}\nring0_addr: 10.0.0.{id}\n}}\n"
+            )
+        };
+        format!(
+            "quorum {{\nprovider: corosync_votequorum\n}}\ntotem {{\nversion: 2\ncluster_name: prod\n\
+             config_version: 7\n}}\nnodelist {{\n{}}}\n",
+            nodes.iter().map(entry).collect::<String>()
+        )
+    };
+    let removal = ended(1, "u1", &[&text(&[1, 2]), &text(&[1])], "Succeeded", 2);
+    let current = text(&[1, 3]);
+    let report = reporting(&json!({
+        "cluster": { "name": "prod", "uid": "u1" },
+        "files": { "pmxcfs": { "version": 7, "text": current,
+            "digest": Digest::of(current.as_bytes()).to_string() } },
+        "quorum": { "quorate": true, "expectedVotes": 3, "totalVotes": 3, "quorumVotes": 2 },
+    }));
+    let view = observed([(&host("n1"), &report, true)], &[&removal], ("u1", NOW)).expect("a view");
+    assert_eq!(view.lent, [(node(1), 1)].into());
+}

@@ -81,6 +81,9 @@ pub(crate) fn matched_before(
 ) -> bool {
     match observed.left_datacenter.get(&traffic) {
         Some(left) => target.is_met_by(*left),
-        None => met(desired, observed).is_some(),
+        None => {
+            met(desired, observed).is_some()
+                || observed.met_datacenter.get(&traffic) == Some(&target)
+        }
     }
 }

@@ -11,7 +11,7 @@ use crate::conf::quorum::Votes;
 use crate::conf::{Document, QNETD_PORT};
 use crate::conf::{WAIT_FOR_ALL, first_version_for_pmxcfs};
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
-use crate::pve::datacenter::{DatacenterView, Lines};
+use crate::pve::datacenter::{DatacenterView, Lines, Traffic, TransferWish};
 use crate::pve::guest_import::ImportView;
 use crate::pve::ha::HaState;
 use crate::pve::history::guest::Whereabouts;
@@ -50,8 +50,10 @@ pub struct ObservedCluster {
     pub met: Option<LastSynced>,
     /// The links of that spec.
     pub met_links: BTreeSet<LinkNumber>,
+    /// The lines of datacenter.cfg in that spec, if the spec was edited since.
+    pub met_datacenter: BTreeMap<Traffic, TransferWish>,
     /// Extra quorum votes that a change gave to nodes temporarily, and did not take back because it
-    /// was interrupted.
+    /// was interrupted or left a single node.
     pub lent: Votes,
     /// The QNetd host (witness) that the spec names, if its `PveHost` exists.
     pub witness: Option<WitnessView>,
@@ -64,7 +66,7 @@ pub struct ObservedCluster {
 /// A spec and a corosync.conf that matched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LastSynced {
-    /// `metadata.generation` of the spec.
+    /// `metadata.generation` of the spec, or of a later one with the same settings.
     pub generation: i64,
     /// Digest of corosync.conf.
     pub digest: Digest,

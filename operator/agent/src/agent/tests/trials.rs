@@ -65,6 +65,21 @@ async fn a_login_that_has_worked_is_repeated_on_request() {
     assert_eq!(after(&mut agent, 5).await.trials.unwrap().request, 1, "a lower counter is ignored");
 }
 
+/// An old config.db has put the configuration of a guest back into the directory of its earlier node.
+#[tokio::test(start_paused = true)]
+async fn a_request_is_not_answered_before_a_guest_without_its_configuration_is_reported() {
+    let (fake, mut agent) = Box::pin(tried()).await;
+    fake.world().processes.here.insert(100);
+    fake.world().other_guests.insert(100, "n2".to_owned());
+    fake.world().other_files.insert("nodes/n2/qemu-server/100.conf".to_owned(), b"cores: 1".into());
+    edit_host(&mut agent, |host| host.spec.measure = 1);
+    for (secs, is_done) in [(10, false), (25, true)] {
+        let health = after(&mut agent, secs).await;
+        let is_reported = health.findings.iter().any(|it| it.code == "GuestWithoutConfig");
+        assert_eq!((health.trials.unwrap().request == 1, is_reported), (is_done, is_done));
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn only_a_trial_that_passed_before_a_change_is_blamed_on_it() {
     for has_failed_before in [false, true] {

@@ -131,9 +131,12 @@ impl Inspections {
         self.running_guests = Some(running);
     }
 
-    /// The files on which the trials depend. `None` until the host has booted and was inspected.
+    /// The files on which the trials depend. `None` until the host has booted and was inspected. The same
+    /// holds while a guest without its configuration is not reported yet, because a cluster whose trials
+    /// have passed is called healthy.
     pub fn trial_inputs(&self) -> Option<&String> {
-        self.trial_inputs.as_ref().filter(|_| self.has_booted && !self.are_inputs_old)
+        let is_decided = self.stray_since.keys().eq(self.current.stray_guests.keys());
+        self.trial_inputs.as_ref().filter(|_| self.has_booted && !self.are_inputs_old && is_decided)
     }
 
     pub async fn ended(&self) {

@@ -30,7 +30,12 @@ pub(super) fn describe(
         Some(member) => Some(member.host.clone()),
         None => listed.name.as_str().to_ascii_lowercase().parse().ok(),
     };
-    let nodes = config.nodes.iter().filter_map(|it| Some(node(it, host(it)?, &networks))).collect();
+    let mut nodes: Vec<_> =
+        config.nodes.iter().filter_map(|it| Some(node(it, host(it)?, &networks))).collect();
+    // The second vote of a single node is left from a removal. In the spec it would outlast the next join.
+    if let [only] = nodes.as_mut_slice() {
+        only.votes.take_if(|votes| *votes == 2);
+    }
     let link = |number: LinkNumber| DesiredLink {
         number,
         network: networks.get(&number).copied(),

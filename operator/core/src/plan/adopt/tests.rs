@@ -132,6 +132,13 @@ fn reports_findings_for_each_kind_of_cluster() {
 }
 
 #[test]
+fn the_spec_does_not_keep_the_temporary_vote_of_a_last_node() {
+    let mut world = World::new(1);
+    world.install(&[(1, 2)], &[0]);
+    assert_eq!(adopted(&world).0.nodes[0].votes, None);
+}
+
+#[test]
 fn the_spec_has_the_settings_of_the_file_and_no_defaults() {
     let (desired, _) = adopted(&grown());
     assert_eq!(desired.name.as_str(), "grown");

@@ -201,6 +201,17 @@ fn a_manually_changed_line_is_shown_and_reverted_or_reported() {
     assert!(differences(&world.desired, &world.observed).is_empty());
 }
 
+/// No change has written the line, and the spec was edited elsewhere after the manual edit.
+#[test]
+fn a_manually_changed_line_of_an_adopted_cluster_is_only_reported() {
+    let mut world = on_lan("migration: insecure\n");
+    world.desired.rollout.drift = Drift::Report;
+    world.observed.met_datacenter = world.desired.datacenter.clone();
+    assert_eq!(world.propose().report.state, State::Reported);
+    world.desired.datacenter.insert(Traffic::Migration, TransferWish::NoLine);
+    assert_eq!(world.propose().report.state, State::Proposing);
+}
+
 #[test]
 fn a_removed_or_invalid_line_is_shown_with_the_desired_value() {
     let shown = |by| {
