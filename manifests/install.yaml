@@ -1734,8 +1734,8 @@ spec:
         properties:
           spec:
             description: 'The desired state of the cluster. An unset setting is not
-              managed: it keeps its current value on the hosts. `rollout.removedSettings`
-              decides about a setting that you remove.'
+              managed: it keeps its current value on the hosts. A setting that you
+              remove gets its earlier value back.'
             properties:
               acceptedProblems:
                 description: The warnings and risks that are neither listed, nor sent,
@@ -2240,7 +2240,7 @@ spec:
                 x-kubernetes-list-type: map
               notifications:
                 description: Notifications about problems, which the agents send through
-                  Proxmox VE's notification system. None are sent if unset.
+                  Proxmox VE's notification system. They are on if unset.
                 nullable: true
                 properties:
                   delaySeconds:
@@ -2253,16 +2253,21 @@ spec:
                     nullable: true
                     type: integer
                   enabled:
+                    default: true
                     description: Whether the agents send them.
                     type: boolean
-                required:
-                - enabled
                 type: object
               outsideCopy:
                 description: An encrypted copy of /etc/pve and of the nodes' own files,
-                  from which the cluster can be rebuilt.
+                  from which the cluster can be rebuilt. If unset, the nodes keep
+                  the last settings.
                 nullable: true
                 properties:
+                  enabled:
+                    description: '`false` ends the copies. Removing this section does
+                      not: the nodes then keep its last settings.'
+                    nullable: true
+                    type: boolean
                   keepDaily:
                     description: The number of days whose last copy is kept, 1 to
                       3650. Defaults to 30. Days without a copy do not count, and
@@ -2397,7 +2402,7 @@ spec:
               repairs:
                 description: Repairs of pmxcfs, SSH keys, certificates and changed
                   addresses, the return of a reinstalled node, and separation without
-                  quorum. None are planned if unset.
+                  quorum. They are planned if unset.
                 nullable: true
                 properties:
                   chosenConfig:
@@ -2409,6 +2414,7 @@ spec:
                     nullable: true
                     type: string
                   enabled:
+                    default: true
                     description: Whether the operator plans them. Each is a `PveChange`
                       that waits for approval.
                     type: boolean
@@ -2445,8 +2451,6 @@ spec:
                       type: string
                     maxItems: 64
                     type: array
-                required:
-                - enabled
                 type: object
               replication:
                 description: 'Network and encryption for storage replication: the
@@ -2500,7 +2504,7 @@ spec:
                   approval: Automatic
                   confirmTimeoutSeconds: 30
                   drift: Correct
-                  highAvailability: RequireIdle
+                  highAvailability: Disarm
                   maxRisk: Live
                   paused: false
                   removal: RefuseIfReferenced
@@ -2537,13 +2541,12 @@ spec:
                     - Report
                     type: string
                   highAvailability:
-                    default: RequireIdle
+                    default: Disarm
                     description: 'What to do if a host may lose quorum during a change,
-                      and the HA watchdog would then reset it. `RequireIdle`: the
-                      change waits until you stop the HA daemons or remove all HA
-                      resources. `Disarm`: HA is disarmed before the change and re-armed
-                      afterwards. This needs pve-ha-manager 5.1.3 or later on all
-                      hosts.'
+                      and the HA watchdog would then reset it. `Disarm`: HA is disarmed
+                      before the change and re-armed afterwards. This needs pve-ha-manager
+                      5.1.3 or later on all hosts. `RequireIdle`: the change waits
+                      until you stop the HA daemons or remove all HA resources.'
                     enum:
                     - RequireIdle
                     - Disarm
@@ -2578,10 +2581,11 @@ spec:
                     type: string
                   removedSettings:
                     description: 'What to do if a setting that the operator has changed
-                      leaves the spec. `Keep` (default): the hosts keep its value,
-                      and `status.problems` names it. `Revert`: an ordinary change
-                      restores the earlier value. Addresses are never reverted, and
-                      encryption is never switched off.'
+                      leaves the spec. `Revert` (default): an ordinary change restores
+                      the earlier value. Addresses are never reverted, and encryption
+                      is never switched off. `Keep`: the hosts keep its value, and
+                      `status.problems` names it. Only an explicit `Revert` also covers
+                      the settings that were kept earlier.'
                     enum:
                     - Keep
                     - Revert
@@ -2875,6 +2879,11 @@ spec:
                       maxLength: 128
                       minLength: 1
                       type: string
+                    revertsByDefault:
+                      description: Whether it is reverted while `spec.rollout.removedSettings`
+                        is unset. It is not if it has left the spec under `Keep`,
+                        or before version 0.4.0.
+                      type: boolean
                   required:
                   - field
                   type: object
@@ -3127,8 +3136,8 @@ spec:
                     maxItems: 256
                     type: array
                   setsNoout:
-                    description: Whether the annotation `pvecm.io/maintenance-noout=true`
-                      has asked for Ceph's flag `noout` on the node's OSDs.
+                    description: Whether the node's OSDs get Ceph's flag `noout`.
+                      The annotation `pvecm.io/maintenance-noout=false` prevents that.
                     type: boolean
                   since:
                     description: When this state began.
@@ -4258,6 +4267,9 @@ spec:
                     minLength: 64
                     nullable: true
                     type: string
+                  endsOutsideCopy:
+                    description: 'The cluster''s spec has `outsideCopy.enabled: false`.'
+                    type: boolean
                   failedTrials:
                     description: The other nodes' trials that fail at this node, for
                       `pvecm-agent doctor`.
@@ -4414,6 +4426,11 @@ spec:
                               maxLength: 128
                               minLength: 1
                               type: string
+                            revertsByDefault:
+                              description: Whether it is reverted while `spec.rollout.removedSettings`
+                                is unset. It is not if it has left the spec under
+                                `Keep`, or before version 0.4.0.
+                              type: boolean
                           required:
                           - field
                           type: object
@@ -4734,9 +4751,15 @@ spec:
                     - delaySeconds
                     type: object
                   outsideCopy:
-                    description: The cluster's `spec.outsideCopy`.
+                    description: The cluster's `spec.outsideCopy`, unless that ends
+                      the copies.
                     nullable: true
                     properties:
+                      enabled:
+                        description: '`false` ends the copies. Removing this section
+                          does not: the nodes then keep its last settings.'
+                        nullable: true
+                        type: boolean
                       keepDaily:
                         description: The number of days whose last copy is kept, 1
                           to 3650. Defaults to 30. Days without a copy do not count,
@@ -5650,6 +5673,9 @@ spec:
                               type: integer
                             maxItems: 4096
                             type: array
+                          hasResources:
+                            description: HA manages a guest on any node.
+                            type: boolean
                           inMaintenance:
                             description: The nodes in HA's maintenance mode.
                             items:
@@ -5819,13 +5845,18 @@ spec:
                         description: Whether copies are written.
                         type: boolean
                       isWithoutSpec:
-                        description: They follow a command from before the adoption,
-                          and so go on without `spec.outsideCopy`.
+                        description: They are written by earlier settings, because
+                          no spec has `outsideCopy`.
                         type: boolean
                       settings:
                         description: The present settings, or the last ones of a disabled
                           copy.
                         properties:
+                          enabled:
+                            description: '`false` ends the copies. Removing this section
+                              does not: the nodes then keep its last settings.'
+                            nullable: true
+                            type: boolean
                           keepDaily:
                             description: The number of days whose last copy is kept,
                               1 to 3650. Defaults to 30. Days without a copy do not
@@ -5872,6 +5903,15 @@ spec:
                     - isEnabled
                     - settings
                     type: object
+                  longTasks:
+                    description: The types of the running tasks that must not be interrupted,
+                      such as `vzdump` and `qmigrate`. A stage that stops corosync
+                      or pmxcfs waits for them.
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 64
+                    type: array
                   lostWrites:
                     description: The changes to /etc/pve that a merge of databases
                       has undone, with the guests first.
@@ -6752,6 +6792,11 @@ spec:
                           maxLength: 128
                           minLength: 1
                           type: string
+                        revertsByDefault:
+                          description: Whether it is reverted while `spec.rollout.removedSettings`
+                            is unset. It is not if it has left the spec under `Keep`,
+                            or before version 0.4.0.
+                          type: boolean
                       required:
                       - field
                       type: object

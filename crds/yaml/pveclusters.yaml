@@ -54,7 +54,7 @@ spec:
         description: A Proxmox VE cluster.
         properties:
           spec:
-            description: 'The desired state of the cluster. An unset setting is not managed: it keeps its current value on the hosts. `rollout.removedSettings` decides about a setting that you remove.'
+            description: 'The desired state of the cluster. An unset setting is not managed: it keeps its current value on the hosts. A setting that you remove gets its earlier value back.'
             properties:
               acceptedProblems:
                 description: The warnings and risks that are neither listed, nor sent, nor repaired. A critical problem is always listed, and so is a node that does not work and is not declared away.
@@ -465,7 +465,7 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               notifications:
-                description: Notifications about problems, which the agents send through Proxmox VE's notification system. None are sent if unset.
+                description: Notifications about problems, which the agents send through Proxmox VE's notification system. They are on if unset.
                 nullable: true
                 properties:
                   delaySeconds:
@@ -476,15 +476,18 @@ spec:
                     nullable: true
                     type: integer
                   enabled:
+                    default: true
                     description: Whether the agents send them.
                     type: boolean
-                required:
-                - enabled
                 type: object
               outsideCopy:
-                description: An encrypted copy of /etc/pve and of the nodes' own files, from which the cluster can be rebuilt.
+                description: An encrypted copy of /etc/pve and of the nodes' own files, from which the cluster can be rebuilt. If unset, the nodes keep the last settings.
                 nullable: true
                 properties:
+                  enabled:
+                    description: '`false` ends the copies. Removing this section does not: the nodes then keep its last settings.'
+                    nullable: true
+                    type: boolean
                   keepDaily:
                     description: The number of days whose last copy is kept, 1 to 3650. Defaults to 30. Days without a copy do not count, and the ten newest copies are always kept.
                     format: int32
@@ -588,7 +591,7 @@ spec:
                       rule: self.type != 'None' || !has(self.certificateGeneration)
                 type: object
               repairs:
-                description: Repairs of pmxcfs, SSH keys, certificates and changed addresses, the return of a reinstalled node, and separation without quorum. None are planned if unset.
+                description: Repairs of pmxcfs, SSH keys, certificates and changed addresses, the return of a reinstalled node, and separation without quorum. They are planned if unset.
                 nullable: true
                 properties:
                   chosenConfig:
@@ -598,6 +601,7 @@ spec:
                     nullable: true
                     type: string
                   enabled:
+                    default: true
                     description: Whether the operator plans them. Each is a `PveChange` that waits for approval.
                     type: boolean
                   keepCurrent:
@@ -627,8 +631,6 @@ spec:
                       type: string
                     maxItems: 64
                     type: array
-                required:
-                - enabled
                 type: object
               replication:
                 description: 'Network and encryption for storage replication: the `replication` line in /etc/pve/datacenter.cfg. Not managed if unset.'
@@ -669,7 +671,7 @@ spec:
                   approval: Automatic
                   confirmTimeoutSeconds: 30
                   drift: Correct
-                  highAvailability: RequireIdle
+                  highAvailability: Disarm
                   maxRisk: Live
                   paused: false
                   removal: RefuseIfReferenced
@@ -697,8 +699,8 @@ spec:
                     - Report
                     type: string
                   highAvailability:
-                    default: RequireIdle
-                    description: 'What to do if a host may lose quorum during a change, and the HA watchdog would then reset it. `RequireIdle`: the change waits until you stop the HA daemons or remove all HA resources. `Disarm`: HA is disarmed before the change and re-armed afterwards. This needs pve-ha-manager 5.1.3 or later on all hosts.'
+                    default: Disarm
+                    description: 'What to do if a host may lose quorum during a change, and the HA watchdog would then reset it. `Disarm`: HA is disarmed before the change and re-armed afterwards. This needs pve-ha-manager 5.1.3 or later on all hosts. `RequireIdle`: the change waits until you stop the HA daemons or remove all HA resources.'
                     enum:
                     - RequireIdle
                     - Disarm
@@ -723,7 +725,7 @@ spec:
                     - CleanReferences
                     type: string
                   removedSettings:
-                    description: 'What to do if a setting that the operator has changed leaves the spec. `Keep` (default): the hosts keep its value, and `status.problems` names it. `Revert`: an ordinary change restores the earlier value. Addresses are never reverted, and encryption is never switched off.'
+                    description: 'What to do if a setting that the operator has changed leaves the spec. `Revert` (default): an ordinary change restores the earlier value. Addresses are never reverted, and encryption is never switched off. `Keep`: the hosts keep its value, and `status.problems` names it. Only an explicit `Revert` also covers the settings that were kept earlier.'
                     enum:
                     - Keep
                     - Revert
@@ -958,6 +960,9 @@ spec:
                       maxLength: 128
                       minLength: 1
                       type: string
+                    revertsByDefault:
+                      description: Whether it is reverted while `spec.rollout.removedSettings` is unset. It is not if it has left the spec under `Keep`, or before version 0.4.0.
+                      type: boolean
                   required:
                   - field
                   type: object
@@ -1176,7 +1181,7 @@ spec:
                     maxItems: 256
                     type: array
                   setsNoout:
-                    description: Whether the annotation `pvecm.io/maintenance-noout=true` has asked for Ceph's flag `noout` on the node's OSDs.
+                    description: Whether the node's OSDs get Ceph's flag `noout`. The annotation `pvecm.io/maintenance-noout=false` prevents that.
                     type: boolean
                   since:
                     description: When this state began.

@@ -440,6 +440,9 @@ spec:
                     minLength: 64
                     nullable: true
                     type: string
+                  endsOutsideCopy:
+                    description: 'The cluster''s spec has `outsideCopy.enabled: false`.'
+                    type: boolean
                   failedTrials:
                     description: The other nodes' trials that fail at this node, for `pvecm-agent doctor`.
                     items:
@@ -580,6 +583,9 @@ spec:
                               maxLength: 128
                               minLength: 1
                               type: string
+                            revertsByDefault:
+                              description: Whether it is reverted while `spec.rollout.removedSettings` is unset. It is not if it has left the spec under `Keep`, or before version 0.4.0.
+                              type: boolean
                           required:
                           - field
                           type: object
@@ -865,9 +871,13 @@ spec:
                     - delaySeconds
                     type: object
                   outsideCopy:
-                    description: The cluster's `spec.outsideCopy`.
+                    description: The cluster's `spec.outsideCopy`, unless that ends the copies.
                     nullable: true
                     properties:
+                      enabled:
+                        description: '`false` ends the copies. Removing this section does not: the nodes then keep its last settings.'
+                        nullable: true
+                        type: boolean
                       keepDaily:
                         description: The number of days whose last copy is kept, 1 to 3650. Defaults to 30. Days without a copy do not count, and the ten newest copies are always kept.
                         format: int32
@@ -1680,6 +1690,9 @@ spec:
                               type: integer
                             maxItems: 4096
                             type: array
+                          hasResources:
+                            description: HA manages a guest on any node.
+                            type: boolean
                           inMaintenance:
                             description: The nodes in HA's maintenance mode.
                             items:
@@ -1834,11 +1847,15 @@ spec:
                         description: Whether copies are written.
                         type: boolean
                       isWithoutSpec:
-                        description: They follow a command from before the adoption, and so go on without `spec.outsideCopy`.
+                        description: They are written by earlier settings, because no spec has `outsideCopy`.
                         type: boolean
                       settings:
                         description: The present settings, or the last ones of a disabled copy.
                         properties:
+                          enabled:
+                            description: '`false` ends the copies. Removing this section does not: the nodes then keep its last settings.'
+                            nullable: true
+                            type: boolean
                           keepDaily:
                             description: The number of days whose last copy is kept, 1 to 3650. Defaults to 30. Days without a copy do not count, and the ten newest copies are always kept.
                             format: int32
@@ -1876,6 +1893,13 @@ spec:
                     - isEnabled
                     - settings
                     type: object
+                  longTasks:
+                    description: The types of the running tasks that must not be interrupted, such as `vzdump` and `qmigrate`. A stage that stops corosync or pmxcfs waits for them.
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 64
+                    type: array
                   lostWrites:
                     description: The changes to /etc/pve that a merge of databases has undone, with the guests first.
                     items:
@@ -2688,6 +2712,9 @@ spec:
                           maxLength: 128
                           minLength: 1
                           type: string
+                        revertsByDefault:
+                          description: Whether it is reverted while `spec.rollout.removedSettings` is unset. It is not if it has left the spec under `Keep`, or before version 0.4.0.
+                          type: boolean
                       required:
                       - field
                       type: object

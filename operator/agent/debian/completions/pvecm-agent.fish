@@ -147,7 +147,7 @@ complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand copy; and not __
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand copy; and not __fish_seen_subcommand_from enable disable write verify restore release-guests start-released help" -f -a "start-released" -d 'Start this node\'s guests as they are released. For the unit pvecm-agent-held-guests'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand copy; and not __fish_seen_subcommand_from enable disable write verify restore release-guests start-released help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand copy; and __fish_seen_subcommand_from enable" -l keep-daily -d 'Keep the last copy of this many days [default: 30]' -r
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand copy; and __fish_seen_subcommand_from enable" -l sheet -d 'Write a new sheet to this file, which must not exist [default: ~/pvecm-sheet-KEY.txt]' -r -F
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand copy; and __fish_seen_subcommand_from enable" -l sheet -d 'Write a new sheet to this new file, or print it with `-` [default: ~/pvecm-sheet-KEY.txt]' -r -F
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand copy; and __fish_seen_subcommand_from enable" -l new-key -d 'Replace a sheet that was lost or has leaked. The earlier copies need the earlier sheet'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand copy; and __fish_seen_subcommand_from enable" -l json -d 'Write the log, and the list of `files log`, as JSON'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand copy; and __fish_seen_subcommand_from enable" -s h -l help -d 'Print help'
