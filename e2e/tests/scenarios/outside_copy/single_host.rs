@@ -74,8 +74,7 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
         ensure!(list.contains(part), "{list}");
     }
     ensure!(n1.sh(BACKUPS)? == backups, "a job has run");
-    refuses(&n1, &format!("{RELEASE} --yes"), "these guests stay held: 101")?;
-    wait_for(&lab, "n1", "qm status 100 | grep running")?;
+    starts_a_released_guest_after_its_backup(&lab, &n1)?;
     n1.sh("qm status 101 | grep stopped")?;
     wait_for(&lab, "n1", &format!("! {BACKUPS} | grep 2020"))?;
     n1.sh(&format!("! {BACKUPS} | grep qemu-101"))?;
@@ -89,6 +88,16 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     n1.sh("systemctl show -p ExecStop pvecm-agent-held-guests | grep stopall
            systemctl is-active pvecm-agent-held-guests")
         .map(drop)
+}
+
+/// The two locks stand in for a backup that begins between the release and the guest's start.
+fn starts_a_released_guest_after_its_backup(lab: &Lab, host: &Host<'_>) -> Result<()> {
+    host.sh("systemd-run --unit=backup flock /run/vzdump.lock sleep infinity")?;
+    host.sh("qm set 100 --lock backup")?;
+    refuses(host, &format!("{RELEASE} --yes"), "these guests stay held: 101")?;
+    wait_for(lab, "n1", "journalctl -u pvecm-agent-start-released | grep lock")?;
+    host.sh("qm status 100 | grep stopped; qm unlock 100; systemctl stop backup")?;
+    wait_for(lab, "n1", "qm status 100 | grep running")
 }
 
 /// The second run keeps the key.

@@ -9,6 +9,7 @@ mod release;
 mod restore;
 mod share;
 mod source;
+mod start;
 #[cfg(test)]
 mod stored_tests;
 #[cfg(test)]
@@ -20,6 +21,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 use futures::executor::block_on;
 use pvecm_core::pve::outside_copy::restore::merge_storages;
+use pvecm_core::pve::outside_copy::sheet::key_name;
 use pvecm_core::pve::outside_copy::storage::STORAGES;
 
 use self::contents::{AGENT, Contents};
@@ -30,6 +32,7 @@ use super::files::ask_on_terminal;
 use crate::history::recorder::Recorder;
 use crate::history::store::Cause;
 use crate::host::outside_copy::RESTORED;
+use crate::host::outside_copy::record::Record;
 use crate::ports::{Arrival, Host};
 
 const UNCHANGED: &str = "nothing was changed";
@@ -80,12 +83,27 @@ impl Command {
             Self::Enable(enable) => enable.run(host),
             Self::Disable => enable::disable(host),
             Self::Write { quiet } => write::write_now(host, quiet),
-            Self::Verify(source) => source.open().map(drop),
+            Self::Verify(source) => verify(host, &source),
             Self::Restore { source, yes } => restore(host, &source, yes),
             Self::ReleaseGuests(release) => release.run(host, &mut std::io::stdout()),
-            Self::StartReleased => release::start_released(host),
+            Self::StartReleased => start::start_released(host),
         }
     }
+}
+
+/// A sheet that opens only earlier copies has failed its test. Only a node of the cluster knows that.
+fn verify(host: &Host, source: &Source) -> Result<()> {
+    let key = key_name(&source.open()?.0.recipient);
+    let record = host.ask(crate::ports::Source::Pmxcfs, Record::read);
+    if let Ok(Ok(Some(record))) = record {
+        ensure!(
+            !record.replaced.contains(&key),
+            "the key {key} was replaced; repeat the command with the sheet of the key {}, which later \
+             copies need",
+            key_name(&record.copy.recipient)
+        );
+    }
+    Ok(())
 }
 
 fn restore(host: &Host, source: &Source, is_agreed: bool) -> Result<()> {

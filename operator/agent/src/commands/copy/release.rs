@@ -2,9 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
-use std::process::Command;
 use std::thread;
-use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use pvecm_core::pve::guest_import::listed;
@@ -17,7 +15,6 @@ use crate::host::outside_copy::hold::{list_volumes, read_hold, write_all};
 use crate::ports::Host;
 
 const UNCHANGED: &str = "nothing was released";
-const POLL: Duration = Duration::from_secs(2);
 
 /// The arguments of `copy release-guests`.
 #[derive(Debug, Default, clap::Args)]
@@ -110,37 +107,4 @@ fn describe(hold: &Hold, inventory: &Inventory) -> Result<String> {
         lines.extend(effects.iter().map(|effect| format!("  - {effect}")));
     }
     Ok(lines.iter().flat_map(|line| [line, "\n"]).collect())
-}
-
-/// Does what pve-guests has skipped at this boot, for each guest as soon as it is released.
-pub(super) fn start_released(host: &Host) -> Result<()> {
-    let node = host.machine.hostname();
-    let mut started = BTreeSet::new();
-    loop {
-        // Without quorum, the database may be outdated.
-        if let Some(hold) = host.pmxcfs.writable().then(|| read_hold(host).ok()).flatten() {
-            let due = &hold.released_on(&node) - &started;
-            if !due.is_empty() {
-                let ids: Vec<String> = due.iter().map(u32::to_string).collect();
-                let mut start = Command::new("pvesh");
-                start.args([
-                    "--nooutput",
-                    "create",
-                    "/nodes/localhost/startall",
-                    "--vms",
-                    &ids.join(","),
-                ]);
-                ensure!(
-                    start.status().context("cannot run pvesh")?.success(),
-                    "pvesh has failed to start {}",
-                    ids.join(", ")
-                );
-                started.extend(due);
-            }
-            if !hold.is_active() {
-                return Ok(());
-            }
-        }
-        thread::sleep(POLL);
-    }
 }

@@ -136,14 +136,17 @@ impl Hold {
         self.held_guests().map(|guest| guest.id).collect()
     }
 
-    /// The released guests of a node that HA does not manage. A start of one of HA's guests would
-    /// change its requested state.
+    /// The released guests of a node that have `onboot`, each with whether a backup has locked it.
+    /// HA's guests are left out, because a start would change their requested state.
     #[must_use]
-    pub fn released_on(&self, node: &str) -> BTreeSet<u32> {
-        let is_released = |id: &u32| !self.is_active() || self.guests.released.contains(id);
-        let released =
-            self.guests().filter(|it| it.node == node).map(|it| it.id).filter(is_released);
-        &released.collect() - &self.guests_of_ha()
+    pub fn to_start_on(&self, node: &str) -> Vec<(u32, bool)> {
+        let of_ha = self.guests_of_ha();
+        let is_released = |id| !self.is_active() || self.guests.released.contains(&id);
+        self.guests()
+            .filter(|it| it.node == node && is_released(it.id) && !of_ha.contains(&it.id))
+            .filter(|it| it.config.starts_at_boot())
+            .map(|it| (it.id, it.config.lock() == Some("backup")))
+            .collect()
     }
 
     /// The guests that HA manages, or will manage after their release.

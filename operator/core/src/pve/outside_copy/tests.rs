@@ -400,6 +400,7 @@ fn a_guest_of_ha_is_not_started_for_its_onboot() {
         let ready = restored.inventory(TABLE).ready;
         assert_eq!(restored.hold().starts_at_boot(&ready).len(), usize::from(started));
         restored.release(&ready);
-        assert_eq!(restored.hold().released_on("n1").contains(&100), started, "{resources}");
+        let to_start = restored.hold().to_start_on("n1");
+        assert_eq!(to_start.contains(&(100, false)), started, "{resources}");
     }
 }
