@@ -8,6 +8,7 @@ mod ha;
 mod kills;
 mod node;
 mod peers;
+mod settings;
 mod volumes;
 
 use std::path::Path;
@@ -19,6 +20,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 pub use self::guests::remember_guests;
 pub use self::kills::excuse_kills;
 use self::node::Node;
+pub use self::settings::{check_for_secrets, remember_settings};
 use crate::hosts::Shell;
 use crate::wait::wait_until;
 
@@ -29,7 +31,7 @@ const HA_PATIENCE: Duration = Duration::from_secs(240);
 
 /// Fails unless these hosts, and no others, work together as a cluster. A single host may also be
 /// standalone. The error has one line for each trial that failed on a node.
-/// The directory has the guests of [`remember_guests`], and the times of [`excuse_kills`].
+/// The directory has the records of [`remember_guests`], [`remember_settings`] and [`excuse_kills`].
 pub fn examine(directory: &impl AsRef<Path>, hosts: &[impl Shell]) -> Result<()> {
     let directory = directory.as_ref();
     let nodes = hosts.iter().map(|host| Node::of(host)).collect::<Result<Vec<_>>>()?;
@@ -65,6 +67,7 @@ fn findings_on(directory: &Path, node: &Node<'_>, nodes: &[Node<'_>]) -> Vec<Str
     }
     attempt("HA", HA_PATIENCE, &|| ha::check(node, nodes));
     attempt("the comparison of guests", PATIENCE, &|| guests::compare(directory, node, nodes));
+    attempt("the comparison of settings", PATIENCE, &|| settings::compare(directory, node.host));
     // HA starts a guest only after it has recovered it, so this trial's time begins now.
     let patience = began.elapsed() + PATIENCE;
     attempt("the check of running guests", patience, &|| guests::check_processes(directory, node));

@@ -48,6 +48,9 @@ pub(super) enum Action<Own> {
     RememberGuests {
         remember_guests_of: Vec<String>,
     },
+    RememberSettings {
+        remember_settings_of: String,
+    },
     Crash {
         crash: Vec<String>,
     },
@@ -91,6 +94,9 @@ impl<Own> Action<Own> {
             Self::RememberGuests { remember_guests_of: names } => present(site, names)
                 .iter()
                 .try_for_each(|name| judge::remember_guests(&site.directory(), &site.host(name)?)),
+            Self::RememberSettings { remember_settings_of: name } => {
+                judge::remember_settings(&site.directory(), &site.host(name)?)
+            }
             Self::Crash { crash } => crash.iter().try_for_each(|name| site.crash(name)),
             Self::Boot { boot } => site.boot(boot),
             Self::Start { start, reboots } => {

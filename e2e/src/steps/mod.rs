@@ -100,10 +100,12 @@ impl<Own> Step<Own> {
         }
         let earlier_alarms = self.quiet.then(|| alarms(site)).transpose()?;
 
+        let earlier_output = printed.len();
         for action in &self.actions {
             action.run(site, printed)?;
         }
 
+        judge::check_for_secrets(&site.host("n1")?, &printed[earlier_output..].concat())?;
         examine(site, &members)?;
         for name in present(site, &self.standalone) {
             examine(site, &[name])?;

@@ -4,7 +4,7 @@ use std::env;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use pvecm_e2e::judge::{excuse_kills, remember_guests};
+use pvecm_e2e::judge::{check_for_secrets, excuse_kills, remember_guests, remember_settings};
 use pvecm_e2e::{Lab, Level, Options, ha};
 
 use crate::adoption::{form, plain};
@@ -25,8 +25,16 @@ fn each_broken_function_is_a_finding() -> Result<()> {
     n2.sh("echo 'cores: 1' > /etc/pve/local/qemu-server/100.conf; qm start 100")?;
     n1.sh("qm create 102 --memory 32 --scsi0 local:0.01; qm start 102")?;
     lab.hosts().iter().try_for_each(|host| remember_guests(lab.state(), host))?;
+    n2.sh(r"cd /etc/pve; printf 'vzdump: nightly\n\tall 1\n' > jobs.cfg
+            mkdir -p priv/storage; echo battery > priv/storage/pbs.pw")?;
+    remember_settings(lab.state(), &n2)?;
     judge(&lab, &PAIR)?;
+    check_for_secrets(&n2, "Ready")?;
+    for secret in ["battery", &n2.sh("base64 /etc/corosync/authkey")?, "/?token=1"] {
+        ensure!(check_for_secrets(&n2, secret).is_err(), "the judge overlooks {secret}");
+    }
 
+    n2.sh(": > /etc/pve/jobs.cfg")?;
     n1.sh("pct stop 200")?;
     n1.sh("sed -i 's/disk-0/disk-1/' /etc/pve/local/qemu-server/102.conf")?;
     n2.sh("cd /etc/pve/nodes; touch n2/qemu-server/101.conf; qm start 101; mv n2/qemu-server/101.conf n1/qemu-server")?;
@@ -39,6 +47,7 @@ fn each_broken_function_is_a_finding() -> Result<()> {
         ("SSH to n2 fails on n1", "welcome"),
         ("TLS to n2 fails on n1", "serves another certificate"),
         ("the comparison of guests fails on n1", "the configuration of vm:100 has changed"),
+        ("the comparison of settings fails on n2", "vzdump: nightly"),
         ("the check of running guests fails on n1", "ct:200 has stopped"),
         ("the check of running guests fails on n2", "vm:101 runs here, but this node lacks"),
         ("the check of volumes fails on n1", "vm:102 uses the volumes {\"/var/lib/vz/images/102/"),
