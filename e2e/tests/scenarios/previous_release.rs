@@ -29,7 +29,7 @@ const IDLE_PERIOD: Duration = Duration::from_secs(15);
 #[ignore = "runs with cargo xtask test --all"]
 fn each_component_works_with_the_previous_release() -> Result<()> {
     let previous = Previous::find()?;
-    let lab = formed_before(&previous)?;
+    let lab = formed_before(&previous, "previous")?;
     let began = now_ms();
     let package = binaries::package()?;
     agent_before_crds(&lab, &previous)?;
@@ -53,6 +53,43 @@ fn each_component_works_with_the_previous_release() -> Result<()> {
     manages(&lab, 20).context("the previous operator with present agents")?;
     assert_undisturbed(&lab, began)?;
     removes_and_adds_a_node(&lab).context("the previous operator with present agents")
+}
+
+/// The new defaults would revert the leftovers, and one of those reverts restarts corosync.
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn an_upgrade_with_leftovers_and_default_policies_starts_no_change() -> Result<()> {
+    let previous = Previous::find()?;
+    let lab = formed_before(&previous, "leftovers")?;
+    let mut plain = with_links(&json!([{"number": 0, "network": "10.50.0.0/24"}]));
+    plain["spec"] = json!({"nodes": plain["spec"]["nodes"], "links": plain["spec"]["links"]});
+    let mut tuned = plain.clone();
+    tuned["spec"]["totem"] = json!({"tokenCoefficientMillis": 300, "linkMode": "Active"});
+    tuned["spec"]["rollout"] = json!({"maxRisk": "NodeRestart"});
+    for spec in [&tuned, &plain] {
+        apply(&lab, spec)?;
+        wait_ready(&lab, Duration::from_secs(180))?;
+    }
+    let text = current_conf(&lab)?;
+    let count = changes(&lab)?.len();
+    ensure!(
+        text.contains("token_coefficient: 300") && text.contains("link_mode: active"),
+        "{text}"
+    );
+
+    let began = now_ms();
+    lab.operator()?.kill()?;
+    helm(&lab, &["upgrade", RELEASE, &chart::folder().display().to_string()])?;
+    lab.operator()?.start_installed()?;
+    is_left_alone(&lab).context("the present operator")?;
+    HOSTS.iter().try_for_each(|host| install(&lab, host, &binaries::package()?))?;
+    // Git applies the file again, which now gets the new defaults.
+    apply(&lab, &plain)?;
+    is_left_alone(&lab).context("the present agents")?;
+    ensure!((current_conf(&lab)?, changes(&lab)?.len()) == (text, count), "a change has started");
+    let problems = get(&lab, &["pvecluster", CLUSTER])?["status"]["problems"].to_string();
+    ensure!(problems.contains("SettingLeftover"), "no leftover is listed: {problems}");
+    assert_undisturbed(&lab, began)
 }
 
 /// After `helm rollback` to the first release, the API server rejects a status with any newer field.
@@ -148,8 +185,8 @@ fn removes_and_adds_a_node(lab: &Lab) -> Result<()> {
 }
 
 /// Starts a lab with the previous release and forms the sample cluster.
-fn formed_before(previous: &Previous) -> Result<Lab> {
-    let options = Options { level: Level::Bare, ..Options::scenario("previous") };
+fn formed_before(previous: &Previous, name: &str) -> Result<Lab> {
+    let options = Options { level: Level::Bare, ..Options::scenario(name) };
     let lab = Lab::up(options, &mut |_| ())?;
     helm(&lab, &["install", RELEASE, &Previous::chart().display().to_string()])?;
     kubectl(&lab, &["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"])?;

@@ -1,6 +1,7 @@
 //! The commands that work over SSH, against the real sshd of the hosts. The user works on `w1`.
 
 mod agents;
+mod defaults;
 mod diagnosis;
 mod everyday;
 mod faults;
