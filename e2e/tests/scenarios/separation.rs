@@ -153,6 +153,10 @@ fn both_sides_write(lab: &Lab) -> Result<()> {
     let n3 = lab.host("n3")?;
     let id = "grep -xE '[a-z2-7]{20}' /etc/pve/cluster-id";
     ensure!(n1.sh(id)? != n3.sh(id)?, "n3 has kept the cluster's ID");
+    let key = n1.sh("sed -n 3p /etc/pve/local/pve-ssl.key")?;
+    let places = "/etc/pve /var/lib/pve-cluster/backup";
+    let found = n3.sh(&format!("grep -rlF -e '{}' {places} || true", key.trim()))?;
+    ensure!(found.is_empty(), "n3 has kept the TLS key of n1 in {found}");
     n3.sh("touch /etc/pve/own-n3")?;
     let kept = n3.sh(&format!("cat {ARCHIVE}/n1/node/qemu-server/101.conf"))?;
     ensure!(kept == "name: of-n1\n", "{kept}");

@@ -4,6 +4,7 @@ pub(crate) mod backoff;
 mod backup_import;
 pub(crate) mod catalog;
 pub(crate) mod ceph;
+pub(crate) mod cluster_keys;
 pub mod encryption;
 pub mod guest_import;
 pub(crate) mod guest_rule;

@@ -23,7 +23,7 @@ use super::qdevice::decommission;
 use crate::history::erasure::erase_cluster;
 use crate::host::inventory::read_inventory;
 use crate::host::observe::observe;
-use crate::host::{guest_import, protections};
+use crate::host::{cluster_keys, guest_import, protections};
 use crate::kinds::ha;
 use crate::ports::{Arrival, FileOperation, Host, HostError, Unit};
 use crate::stage::daemons::{end_local_pmxcfs, stop_units};
@@ -69,6 +69,7 @@ pub async fn stop(
 async fn check_guests(host: &Host, node: &str, own: &BTreeSet<u32>) -> Result<(), StageError> {
     guests::check_leaving(host, node, own).await?;
     guests::check_carried(host, node, own)?;
+    guests::check_configured(host)?;
     guests::check_staying(host)
 }
 
@@ -118,12 +119,9 @@ pub async fn archive(host: &Host, task: &Task<'_>) -> Result<(), ActionError> {
 pub fn finish_removal(host: &Host) -> Result<(), StageError> {
     let protected = restore_protections(host);
     let keys = erase_keys(host);
-    let backups = host.disk.erase_cluster_files(&host.machine.hostname());
-    let backups =
-        backups.map_err(FileOperation::Delete.of("the backups of the cluster's database"));
-    let history = erase_cluster(host);
-    protected.and(keys).and(backups)?;
-    Ok(history?)
+    let copies = erase_copies(host);
+    protected.and(keys)?;
+    copies
 }
 
 fn restore_protections(host: &Host) -> Result<(), HostError> {
@@ -282,8 +280,22 @@ pub async fn separate(
         Err(ActionError::RolledBack(why)) => {
             Err(ActionError::Failed(StageError::LeftReadOnly(Box::new(why))))
         }
-        result => result,
+        Ok(()) => erase_secrets(host).map_err(ActionError::Unfinished),
+        failed => failed,
     }
+}
+
+/// The backup and the history have the same keys as /etc/pve. The cluster keeps all of their content.
+fn erase_secrets(host: &Host) -> Result<(), StageError> {
+    cluster_keys::erase(host).map_err(FileOperation::Delete.of("the cluster's keys"))?;
+    erase_copies(host)
+}
+
+fn erase_copies(host: &Host) -> Result<(), StageError> {
+    let backups = host.disk.erase_cluster_files(&host.machine.hostname());
+    let history = erase_cluster(host);
+    backups.map_err(FileOperation::Delete.of("the backups of the cluster's database"))?;
+    Ok(history?)
 }
 
 /// The steps of [`separate`] after its check. The host runs alone even if files of the other nodes

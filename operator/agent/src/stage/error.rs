@@ -123,6 +123,11 @@ pub enum StageError {
     /// Another host took the lock on this file.
     #[error("lost the lock on {0}")]
     LostLock(&'static str),
+    /// The host would erase the history from which that configuration can be restored.
+    #[error(
+        "guest {0} runs on {1} without a configuration; run `pvecmctl files restore {0}` there"
+    )]
+    GuestWithoutConfig(u32, String),
 
     // corosync.conf and corosync
     /// The stage cannot be rolled back.

@@ -45,6 +45,14 @@ pub(crate) fn check_staying(host: &Host) -> Result<(), StageError> {
     Ok(())
 }
 
+/// Checks that each guest that runs on this host has a configuration.
+pub(crate) fn check_configured(host: &Host) -> Result<(), StageError> {
+    let configured = host.node_files.guests().map_err(InventoryError::Unreadable)?;
+    let mut running = host.guests.running_guests().into_iter().flatten();
+    let stray = running.find(|id| !configured.contains_key(id));
+    stray.map_or(Ok(()), |id| Err(StageError::GuestWithoutConfig(id, host.machine.hostname())))
+}
+
 fn check(
     host: &Host,
     owner: &str,

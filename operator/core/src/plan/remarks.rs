@@ -1,7 +1,7 @@
 //! The losses and warnings that the summaries of a change's stages end with, however many they are.
 
 use super::projection::Projection;
-use crate::change::{HostEdit, Plan, Proposed, Stage};
+use crate::change::{Action, HostEdit, Plan, Proposed, Stage};
 use crate::kinds::address::plan::lost_access;
 use crate::kinds::join::review::JoinReview;
 use crate::reason::Remark;
@@ -44,6 +44,14 @@ fn starting_from(
     for (_, action) in stages.iter().flat_map(Stage::host_actions) {
         if let HostEdit::UseAddress { node, to, .. } = &action.edit {
             remarks.extend(lost_access(present, node, *to));
+        }
+    }
+    for (host, actions) in stages.iter().flat_map(|stage| &stage.actions) {
+        if actions.iter().any(|action| matches!(action, Action::Separate { .. })) {
+            remarks.push(Remark::note(format!(
+                "{host} keeps a copy of the cluster's users, API tokens, storage passwords and \
+                 certificate authority"
+            )));
         }
     }
     remarks.dedup();

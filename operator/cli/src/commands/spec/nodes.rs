@@ -51,10 +51,10 @@ pub enum Command {
         #[arg(long, value_name = "REASON", num_args = 0..=1, require_equals = true)]
         #[arg(default_missing_value = "confirmed by the administrator", conflicts_with_all = ["standalone", "dry_run"])]
         dead: Option<String>,
-        /// The node keeps its own guests, and runs alone.
+        /// The node keeps its own guests and a copy of the cluster's users and passwords, and runs alone.
         #[arg(long)]
         standalone: bool,
-        /// A storage that it may keep sharing with the others.
+        /// Keep sharing this storage, although guests with equal IDs can destroy each other's data there.
         #[arg(long, value_name = "STORAGE", requires = "standalone")]
         share_storage: Vec<String>,
         #[command(flatten)]

@@ -62,7 +62,8 @@ pub fn refuse_shared(
     let message = format!(
         "{host} cannot become standalone while it shares these storages with the cluster: {}; \
          give it its own storages (`nodes` in storage.cfg), or {STEP} \
-         if both may use them",
+         if both may use them, although a guest on one side can then destroy the disks and backups of \
+         the other's guest with the same ID",
         truncated_list(&undeclared)
     );
     Err(Obstacle::new(Blocker::StorageShared, message).cured_by([cure]))

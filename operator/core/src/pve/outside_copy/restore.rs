@@ -21,7 +21,8 @@ pub fn signing_key_path(key_name: &str) -> String {
 }
 
 /// The name of the key whose copies a file signs.
-pub(crate) fn signed_key_name(path: &str) -> Option<&str> {
+#[must_use]
+pub fn signed_key_name(path: &str) -> Option<&str> {
     path.strip_prefix("priv/pvecm-copy-")?.strip_suffix(".key")
 }
 

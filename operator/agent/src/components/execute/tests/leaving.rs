@@ -97,6 +97,15 @@ fn refuses_to_stop_with_a_guest() {
 }
 
 #[test]
+fn refuses_to_stop_while_a_guest_runs_without_a_configuration() {
+    let fake = member();
+    fake.world().processes.here.insert(301);
+    let Err(ActionError::NotStarted(why)) = stop(&fake) else { panic!("it stopped") };
+    assert!(why.to_string().contains("`pvecmctl files restore 301`"), "{why}");
+    assert!(fake.world().corosync_runs);
+}
+
+#[test]
 fn refuses_to_stop_while_a_job_refers_to_the_host() {
     let job = "local: 100-0\n\ttarget n1\n".to_owned();
     for (text, expected) in [(Some(job), "100-0"), (None, "replication.cfg is not readable")] {

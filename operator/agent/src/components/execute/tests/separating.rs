@@ -51,12 +51,25 @@ fn host_with_guests_becomes_standalone_with_its_database() {
     assert_eq!(observed.inventory.unwrap().guests, [100].into());
     let world = fake.world();
     assert!(world.disk.is_empty(), "corosync's files must be gone");
-    assert!(!world.set_aside.contains_key(&DiskFile::Authkey) && !world.are_backups_erased);
+    assert!(!world.set_aside.contains_key(&DiskFile::Authkey) && world.are_backups_erased);
     let peers: Vec<_> = world.archive.iter().flatten().map(ToString::to_string).collect();
     assert_eq!(peers, ["n1", "n2"]);
     assert_eq!(world.database_aside, None, "the database must stay in use");
     let (_, copy) = world.database_copy.clone().unwrap();
     assert_eq!(copy, Some(listing(1, &[1, 2]).text.into_bytes()));
+}
+
+#[test]
+fn the_keys_of_tickets_and_of_the_outside_copy_are_erased() {
+    let fake = with_guest();
+    let files = ["priv/authkey.key", "priv/pvecm-copy-0123abcd.key", "priv/pve-root-ca.key"];
+    for path in files {
+        fake.host().history.write_path(path, &crate::ports::Content::File(vec![1])).unwrap();
+    }
+    stop(&fake, &["san"]).unwrap();
+    separate(&fake).unwrap();
+    let exists = |path| fake.host().guest_files.read_path(path).unwrap().is_some();
+    assert_eq!(files.map(exists), [false, false, true]);
 }
 
 #[test]
