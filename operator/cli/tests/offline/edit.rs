@@ -38,6 +38,12 @@ fn write_replaces_the_file_and_keeps_its_mode() {
 }
 
 #[test]
+fn the_file_of_a_running_cluster_is_not_written() {
+    let ended = Sandbox::new().conf("edit /etc/pve/absent.conf -w --set totem.token=5000");
+    assert!(ended.code != 0 && ended.stderr.contains("--allow-reload"), "{}", ended.stderr);
+}
+
+#[test]
 fn write_follows_a_symlink() {
     let sandbox = Sandbox::new();
     symlink("corosync.conf", sandbox.path("link.conf")).unwrap();

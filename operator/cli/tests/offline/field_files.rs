@@ -90,7 +90,7 @@ fn an_address_that_is_edited_in_place_gets_a_warning() {
 fn a_cluster_name_with_an_underscore_has_a_way_out() {
     let sandbox = Sandbox::new();
     let file = "cluster-name-underscore.conf";
-    let rename = "--set totem.cluster_name=my-lab --write";
+    let rename = "--set totem.cluster_name=my-lab --write --allow-reload";
     check(&sandbox, &format!("import my-lab --conf {file}"), 1, &[rename]);
     check(&sandbox, &format!("conf edit {file} {rename}"), 0, &[]);
     check(&sandbox, &format!("import my-lab --conf {file}"), 0, &["kind: PveCluster"]);

@@ -24,8 +24,8 @@ pub(super) fn how_to_rename(document: &Document) -> Option<String> {
     };
     Some(format!(
         "to rename the cluster while HA is idle: {qdevice}on one node run `kubectl-pvecm conf \
-         edit /etc/pve/corosync.conf --set totem.cluster_name={valid} --write`; {restart}; then \
-         run `kubectl pvecm import {valid}`"
+         edit /etc/pve/corosync.conf --set totem.cluster_name={valid} --write --allow-reload`; \
+         {restart}; then run `kubectl pvecm import {valid}`"
     ))
 }
 

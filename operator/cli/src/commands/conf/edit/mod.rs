@@ -33,11 +33,11 @@ pub struct Edit {
     /// The file, or `-` for standard input.
     file: Input,
     /// Replace the file atomically instead of printing it, keeping its owner and mode.
-    ///
-    /// In /etc/pve this changes the running cluster: pmxcfs distributes the file to all nodes, and
-    /// each corosync reloads it.
     #[arg(short, long)]
     write: bool,
+    /// Also write a file in /etc/pve. All nodes reload it at once, with no check of quorum and no rollback.
+    #[arg(long, requires = "write")]
+    allow_reload: bool,
     /// Print the changes as a unified diff.
     #[arg(long)]
     diff: bool,
@@ -83,6 +83,14 @@ impl Edit {
     pub(super) fn run(self) -> Result<Verdict> {
         if self.write && self.file.path().is_none() {
             bail!("`--write` needs a file to replace, not standard input");
+        }
+        let path = self.file.path().map(|it| it.canonicalize().unwrap_or_else(|_| it.to_owned()));
+        if self.write && !self.allow_reload && path.is_some_and(|it| it.starts_with("/etc/pve")) {
+            bail!(
+                "all nodes would reload {} at once, with no check of quorum and no rollback; run \
+                 `kubectl pvecm edit`, or pass --allow-reload",
+                self.file
+            );
         }
         let old = Document::parse(&self.file.config()?);
         ensure!(
