@@ -11,9 +11,10 @@ pub(super) fn is_reverted_at_once(entry: &ChangedSetting, spec: &PveClusterSpec)
 }
 
 /// Whether a policy reverts this setting once it has left the spec. The default leaves earlier leftovers
-/// alone, so that an upgrade starts no change.
+/// alone, so that an upgrade starts no change. It also leaves the QDevice, which protects quorum.
 pub(super) fn is_covered(entry: &ChangedSetting, policy: Option<RemovedSettings>) -> bool {
-    can_revert(entry) && policy.map_or(entry.reverts_by_default, |it| it == RemovedSettings::Revert)
+    let by_default = entry.reverts_by_default && entry.field != DEVICE;
+    can_revert(entry) && policy.map_or(by_default, |it| it == RemovedSettings::Revert)
 }
 
 /// Deleting a line must never switch encryption off. The certificates of an earlier QDevice are gone.
@@ -22,4 +23,18 @@ pub(super) fn can_revert(ChangedSetting { field, before, .. }: &ChangedSetting) 
     !matches!(fields::reset_of(field), None | Some(Reset::Manual))
         && !fields::is_unencrypted(field, before)
         && (field != DEVICE || before == Some(NO_DEVICE))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_an_explicit_policy_removes_a_qdevice_that_the_spec_leaves_out() {
+        let entry = json!({"field": DEVICE, "before": NO_DEVICE, "revertsByDefault": true});
+        let entry = serde_json::from_value(entry).unwrap();
+        assert!(!is_covered(&entry, None) && is_covered(&entry, Some(RemovedSettings::Revert)));
+    }
 }
