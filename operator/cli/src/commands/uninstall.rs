@@ -18,6 +18,7 @@ use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::{user, wait};
 use crate::exit::{Verdict, refuse};
 use crate::output::{self, Text, interruption, terms};
+use crate::provision::ssh::Facts;
 use crate::provision::{Failures, Inventory, progress};
 use crate::source::live;
 
@@ -57,7 +58,14 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     }
     let mut failures = Failures::default();
     let sessions = log_in_to_all(&inventory.hosts, &mut failures).await;
-    failures.require_none("nothing was changed; declare a host that is off with `host away`")?;
+    failures.require_none(
+        "nothing was changed; forget a former member with `host remove`, and declare a host that is \
+         off with `host away`",
+    )?;
+    let unconfigured = sessions.iter().find_map(|session| unconfigured_guest(&session.facts));
+    if let Some(why) = unconfigured.filter(|_| !args.discard_history) {
+        refuse!("nothing was changed: {why}");
+    }
     let names: Vec<&str> = sessions.iter().map(|it| it.facts.hostname.as_str()).collect();
     output::show(&consequences(&names.join(", ")))?;
     user::require_consent(args.yes, "Uninstall?")?;
@@ -139,6 +147,16 @@ fn only_copies(host: &PveHost) -> Vec<String> {
         ));
     }
     lines
+}
+
+/// An agent reports such a guest only after half a minute, so the host is asked.
+fn unconfigured_guest(facts: &Facts) -> Option<String> {
+    let id = facts.running_guests.iter().find(|id| !facts.guests.contains(id))?;
+    let name = &facts.hostname;
+    Some(format!(
+        "guest {id} runs on {name} without a configuration; run `pvecm-agent files restore {id}` \
+         there, or accept its loss with --discard-history"
+    ))
 }
 
 /// Only the agent holds the guests back at boot, and only it can return their HA resources.
