@@ -23,6 +23,7 @@ use crate::location::Location;
 
 const INSTALLATION: &str = "On one node, run `apt install ./pvecm-server_*.deb` and then `pvecmctl \
     adopt`. Without a server, `pvecmctl doctor` checks this host, and `pvecmctl help` lists the rest";
+const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
 
 /// Runs the command that the program's arguments name.
 #[must_use]
@@ -80,6 +81,12 @@ fn start(words: &[OsString]) -> Result<ExitCode> {
         Location::Here => Err(local::exec(target, arguments)),
         Location::Nowhere
             if commands::works_without_server(words) && local::is_installed(Target::Agent) =>
+        {
+            Err(local::exec(Target::Agent, arguments))
+        }
+        // A host that is enrolled and in no cluster has a copy of its own.
+        Location::Remote(_)
+            if commands::is_copy_setting(words) && !Path::new(COROSYNC_CONF).exists() =>
         {
             Err(local::exec(Target::Agent, arguments))
         }

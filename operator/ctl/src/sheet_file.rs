@@ -13,6 +13,10 @@ use pvecm_core::pve::outside_copy::sheet::{Sheet, file_name, key_name};
 
 /// The value of `--sheet` that stands for the standard output.
 pub(crate) const STANDARD_OUTPUT: &str = "-";
+/// The directory on a storage that has the copies.
+pub const COPIES: &str = "pvecm-copies";
+/// The cluster's files, and the mount points of its shares.
+const SHARED: [&str; 2] = ["/etc/pve", "/mnt/pve"];
 
 /// Refuses a file that a new sheet cannot go to. Call it before a key is made.
 pub fn check_new(file: Option<&Path>) -> Result<()> {
@@ -22,8 +26,16 @@ pub fn check_new(file: Option<&Path>) -> Result<()> {
         file.symlink_metadata().is_err(),
         "{shown} exists and may be an earlier sheet; pass another name to --sheet"
     );
-    let directory = file.parent().filter(|it| !it.as_os_str().is_empty());
-    ensure!(directory.is_none_or(Path::is_dir), "the directory of {shown} does not exist");
+    let directory = file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let directory = directory.canonicalize().ok().filter(|it| it.is_dir());
+    let directory =
+        directory.with_context(|| format!("the directory of {shown} does not exist"))?;
+    let is_shared =
+        |it: &Path| SHARED.iter().any(|shared| it == Path::new(shared)) || it.join(COPIES).is_dir();
+    ensure!(
+        !directory.ancestors().any(is_shared),
+        "{shown} would be in the cluster's files or beside the copies, which its key opens; leave out --sheet"
+    );
     Ok(())
 }
 
@@ -116,5 +128,15 @@ mod tests {
         assert!(check_new(Some(&path)).is_err() && create(&path, "second").is_err());
         assert_eq!(fs::read_to_string(&path).unwrap(), "first");
         assert!(check_new(Some(&directory.path().join("missing/sheet.txt"))).is_err());
+    }
+
+    #[test]
+    fn a_sheet_does_not_go_beside_the_copies() {
+        let storage = tempfile::tempdir().unwrap();
+        fs::create_dir_all(storage.path().join(COPIES)).unwrap();
+        for name in ["sheet.txt", "pvecm-copies/sheet.txt"] {
+            let error = check_new(Some(&storage.path().join(name))).unwrap_err();
+            assert!(error.to_string().contains("beside the copies"), "{error}");
+        }
     }
 }

@@ -54,8 +54,13 @@ impl<'a> CopyReports<'a> {
     }
 
     /// The target, the age and the key, for `status`. A failure is among the problems too.
+    /// A host that has not joined yet writes a copy of its own files, which does not count.
     pub fn summary(&self, age: impl Fn(&OutsideCopyStatus) -> Option<String>) -> Option<String> {
-        let (_, attempt) = self.attempts().max_by_key(|(_, attempt)| &attempt.written_at)?;
+        let members =
+            self.0.iter().filter(|(_, status)| status.files.iter().any(|it| it.disk.is_some()));
+        let (_, attempt) = Self(members.copied().collect())
+            .attempts()
+            .max_by_key(|(_, attempt)| &attempt.written_at)?;
         let written =
             age(attempt).map_or("not written".to_owned(), |age| format!("written {age} ago"));
         let state =
@@ -81,7 +86,9 @@ mod tests {
         let known =
             signer.map(|signer| json!({"settings": settings, "isEnabled": true, "signer": signer}));
         let health = json!({"knownCopy": known, "outsideCopy": settings});
-        let status = json!({"agentVersion": version, "conditions": [connected], "health": health});
+        let files = json!({"disk": {"version": 1, "digest": "0".repeat(64)}});
+        let status = json!({"agentVersion": version, "conditions": [connected], "health": health,
+                            "files": files});
         serde_json::from_value(json!({"metadata": {}, "spec": {}, "status": status})).unwrap()
     }
 
@@ -108,5 +115,12 @@ mod tests {
             summary.unwrap(),
             format!("on nas with the key {key}; written 5 min ago, current")
         );
+    }
+
+    #[test]
+    fn the_copy_of_a_host_that_has_not_joined_is_not_the_clusters() {
+        let mut host = host("0.3.0", None);
+        host.status.as_mut().unwrap().files = None;
+        assert_eq!(CopyReports::of_hosts([("n3", &host)].into_iter()).summary(|_| None), None);
     }
 }

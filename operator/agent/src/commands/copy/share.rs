@@ -12,14 +12,13 @@ use jiff::civil::DateTime;
 use jiff::tz::Offset;
 use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use pvecm_core::pve::outside_copy::storage::{Place, expired};
+use pvecmctl::sheet_file::COPIES;
 
 use super::outside::SYSTEM;
 use crate::adapters::{UNFINISHED, remove_unfinished};
 
 /// SMB allows no colon in a name.
 const NAME: &str = "%Y-%m-%d_%H-%M-%S_UTC.tar";
-/// The directory on a storage that has those of the clusters.
-pub const COPIES: &str = "pvecm-copies";
 
 fn device(path: impl AsRef<Path>) -> Option<u64> {
     fs::metadata(path).ok().map(|file| file.dev())

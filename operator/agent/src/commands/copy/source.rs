@@ -8,10 +8,11 @@ use age::x25519::Identity;
 use anyhow::{Context as _, Result, anyhow, ensure};
 use jiff::{SignedDuration, Timestamp};
 use pvecm_core::pve::outside_copy::sheet::{Keys, SignerMatch, key_name};
+use pvecmctl::sheet_file::COPIES;
 
 use super::contents::Contents;
 use super::format::{Manifest, SignedCopy};
-use super::share::{COPIES, Directory};
+use super::share::Directory;
 
 /// A copy with its sheet.
 #[derive(Debug, clap::Args)]

@@ -14,6 +14,7 @@ use pvecmctl::sheet_file;
 use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::Style;
 use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::wait;
 use crate::exit::{Verdict, refuse};
@@ -85,11 +86,16 @@ impl Enable {
     async fn run(&self, editor: &Editor) -> anyhow::Result<()> {
         let snapshot = editor.snapshot().await?;
         let cluster = &snapshot.cluster;
-        let known = match &cluster.spec.outside_copy {
-            Some(copy) => Some(copy.on_nodes()),
-            None if self.new_key => None,
-            None => kept_by_nodes(editor).await?,
+        let on_nodes = match &cluster.spec.outside_copy {
+            None if !self.new_key => kept_by_nodes(editor).await?,
+            _ => CopyReports::of(&snapshot).agreed().ok().flatten().cloned(),
         };
+        let before = cluster.spec.outside_copy.clone().or_else(|| on_nodes.as_ref().map(in_spec));
+        // A sheet is written after the first copy. So a key without a signer has none, unless it is
+        // the user's own.
+        let is_wanted = cluster.spec.outside_copy.as_ref().is_some_and(|copy| !copy.is_ended());
+        let has_sheet = is_wanted || on_nodes.is_some_and(|known| known.signer.is_some());
+        let known = before.as_ref().filter(|_| has_sheet).map(OutsideCopy::on_nodes);
         let (copy, key) = self.settings(cluster, known)?;
         if key.is_some() {
             sheet_file::check_new(self.output.as_deref())?;
@@ -98,13 +104,17 @@ impl Enable {
                 "no sheet was written, so new copies cannot be opened; run `{again} --new-key`"
             ));
         }
-        store(editor, Some(&copy)).await?;
+        store(editor, Style::Command, copy.clone()).await?;
         output::note(format!("waiting for the first copy on {}", copy.storage));
         let written = match wait_for_copy(editor, &copy).await {
             Ok(written) => written,
             Err(error) => {
-                let taken_back = store(editor, cluster.spec.outside_copy.as_ref()).await;
-                taken_back.context("no sheet was written; run `kubectl pvecm undo`")?;
+                // Without settings in the spec, the nodes would go on with those that have failed.
+                if cluster.spec.outside_copy.as_ref() != Some(&copy) {
+                    let taken_back =
+                        store(editor, Style::Undo, before.unwrap_or_else(|| ended(copy)));
+                    taken_back.await.context("no sheet was written; run `kubectl pvecm undo`")?;
+                }
                 refuse!("the settings are unchanged: {error:#}");
             }
         };
@@ -147,8 +157,17 @@ impl Enable {
     }
 }
 
+fn ended(mut copy: OutsideCopy) -> OutsideCopy {
+    copy.enabled = Some(false);
+    copy
+}
+
+fn in_spec(known: &KnownCopy) -> OutsideCopy {
+    if known.is_enabled { known.settings.clone() } else { ended(known.settings.clone()) }
+}
+
 /// The last settings, which the nodes keep while the spec has none.
-async fn kept_by_nodes(editor: &Editor) -> anyhow::Result<Option<OutsideCopy>> {
+async fn kept_by_nodes(editor: &Editor) -> anyhow::Result<Option<KnownCopy>> {
     let is_settled = |snapshot: &ClusterSnapshot| CopyReports::of(snapshot).agreed().is_ok();
     let snapshot = wait::until(REPORTED_WITHIN, || editor.snapshot(), is_settled).await?;
     let reports = CopyReports::of(&snapshot);
@@ -159,7 +178,7 @@ async fn kept_by_nodes(editor: &Editor) -> anyhow::Result<Option<OutsideCopy>> {
             "{node} writes copies with a key of its own; run `kubectl pvecm host upgrade` to keep it, or add --new-key"
         );
     }
-    Ok(known.map(|known| known.settings.clone()))
+    Ok(known.cloned())
 }
 
 impl OwnKey {
@@ -193,11 +212,10 @@ fn find_key(file: &[u8], copy: &OutsideCopy) -> anyhow::Result<Identity> {
 async fn disable(editor: &Editor) -> anyhow::Result<()> {
     let known = match editor.cluster().await?.spec.outside_copy {
         Some(copy) => Some(copy),
-        None => kept_by_nodes(editor).await?,
+        None => kept_by_nodes(editor).await?.map(|known| known.settings),
     };
-    if let Some(mut copy) = known {
-        copy.enabled = Some(false);
-        store(editor, Some(&copy)).await?;
+    if let Some(copy) = known {
+        store(editor, Style::Command, ended(copy)).await?;
     }
     output::say(format!(
         "{} writes no further copy. The existing ones and the key stay.",
@@ -206,10 +224,10 @@ async fn disable(editor: &Editor) -> anyhow::Result<()> {
 }
 
 /// Prints nothing, because standard output may be the sheet.
-async fn store(editor: &Editor, copy: Option<&OutsideCopy>) -> anyhow::Result<()> {
+async fn store(editor: &Editor, style: Style, copy: OutsideCopy) -> anyhow::Result<()> {
     let snapshot = editor.snapshot().await?;
-    let stored = editor.store(&snapshot, |spec| {
-        spec.outside_copy = copy.cloned();
+    let stored = editor.store_as(style, &snapshot, |spec| {
+        spec.outside_copy = Some(copy);
         Ok(())
     });
     output::briefly(true, Box::pin(stored)).await
