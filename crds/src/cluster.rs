@@ -23,7 +23,7 @@ use pvecm_core::health::notify::Settings;
 use serde::{Deserialize, Serialize};
 
 pub use crate::changed_setting::ChangedSetting;
-pub use crate::file_history::FileHistory;
+pub use crate::file_history::{DEFAULT_MAX_AGE_DAYS, FileHistory};
 pub use addresses::{HostNetwork, Management, NodeInterface};
 pub use link_address::LinkAddress;
 pub use logging::{DebugMessages, Logging, SyslogPriority};

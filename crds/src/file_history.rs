@@ -3,6 +3,9 @@
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
+/// The value of [`FileHistory::max_age_days`] if the spec has none.
+pub const DEFAULT_MAX_AGE_DAYS: i32 = 30;
+
 /// The history of /etc/pve that each agent keeps on its own disk.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]

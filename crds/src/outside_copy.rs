@@ -4,6 +4,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
+/// The value of [`OutsideCopy::keep_daily`] if the spec has none.
+pub const DEFAULT_KEEP_DAILY: i32 = 30;
+
 /// Where the copies go, and who can read them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]

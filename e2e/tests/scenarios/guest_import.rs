@@ -82,7 +82,8 @@ fn a_host_joins_with_its_guests_once_the_conflicts_are_gone() -> Result<()> {
     for part in ["needs approval", "(100, 101)", "this node only (tank)", "its other files (own)"] {
         ensure!(plan.contains(part), "the plan lacks `{part}`");
     }
-    ask(&lab, &["approve", &change])?;
+    ensure!(ask(&lab, &["approve", &change]).is_err(), "a loss was approved without its option");
+    ask(&lab, &["approve", &change, "--allow-lost-settings"])?;
     wait_ended(&lab, &change)?;
     wait_ready(&lab, LONG)?;
     assert_imported(&lab)?;
@@ -119,7 +120,7 @@ fn a_lost_reference_stops_the_join_until_it_is_accepted() -> Result<()> {
         println!("{shown}");
         ensure!(shown.contains("firewall/enable") && shown.contains("vault.enc"), "{shown}");
     }
-    ask(&lab, &["approve", &change])?;
+    ask(&lab, &["approve", &change, "--allow-lost-settings"])?;
     wait_ended(&lab, &change)?;
     wait_ready(&lab, LONG)?;
     assert_imported(&lab)?;
@@ -188,7 +189,7 @@ fn wait_asked(lab: &Lab) -> Result<String> {
 /// Approves the next change that waits for approval, and returns its name.
 pub fn approve_next(lab: &Lab) -> Result<String> {
     let change = wait_asked(lab)?;
-    ask(lab, &["approve", &change])?;
+    ask(lab, &["approve", &change, "--allow-lost-settings"])?;
     Ok(change)
 }
 

@@ -102,7 +102,7 @@ fn join_until(lab: &Lab, conditions: &[&str]) -> Result<String> {
     let script = format!("{}; kill -STOP {}", waits.join("; "), agent.trim());
     let mut shell = n3.command(&["timeout", "90", "sh", "-c", &script])?;
     let mut watcher = shell.stdin(Stdio::null()).spawn().context("cannot watch for the step")?;
-    ask(lab, &["approve", &change])?;
+    ask(lab, &["approve", &change, "--allow-lost-settings"])?;
     let status = watcher.wait()?;
     ensure!(
         status.success(),

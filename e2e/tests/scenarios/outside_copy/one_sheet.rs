@@ -70,7 +70,8 @@ fn opens_the_newest(lab: &Lab, host: &Host<'_>, mark: &str) -> Result<()> {
 }
 
 fn a_join_and_a_separation_name_the_copy(lab: &Lab, n1: &Host<'_>, n3: &Host<'_>) -> Result<()> {
-    expect_on(n1, "node add root@n3 --yes", 0, &["the outside copy of n3 ends"])?;
+    expect_on(n1, "node add root@n3 --yes", 1, &["its outside copy", "not applied"])?;
+    expect_on(n1, "node add root@n3 --yes --allow-lost-settings", 0, &[])?;
     wait_for(
         lab,
         "n1",
@@ -81,6 +82,7 @@ fn a_join_and_a_separation_name_the_copy(lab: &Lab, n1: &Host<'_>, n3: &Host<'_>
     let separate = "node remove n3 --standalone --share-storage nas --yes";
     expect_on(n1, separate, 0, &["gets no outside copy"])?;
     wait_for(lab, "n3", "pvecmctl doctor | grep 'it has stayed with the cluster prod'")?;
+    refuses(n3, "pvecmctl copy enable mistyped", "there is no storage mistyped")?;
     refuses(n3, "pvecmctl copy write", "has stayed with the cluster prod")
 }
 
@@ -89,9 +91,25 @@ fn a_replaced_key_does_not_come_back(lab: &Lab, n1: &Host<'_>) -> Result<()> {
     let over_a_file = format!("{ENABLE} --new-key --sheet /etc/hostname");
     refuses(n1, &over_a_file, "Log in to n2")?;
     refuses(&lab.host("n2")?, &over_a_file, "may be an earlier sheet")?;
-    n1.sh(&format!("{ENABLE} --new-key; cmp sheet.txt pvecm-sheet-*.txt; {VERIFY}"))?;
-    n1.sh("pvecmctl undo --yes")?;
-    wait_for(lab, "n1", "pvecmctl status | tr -s ' \\n' ' ' | grep 'was replaced by'")
+    n1.sh("pvecmctl export > earlier.yaml")?;
+    n1.sh(&format!("{ENABLE} --new-key; cmp sheet.txt pvecm-sheet-*.txt"))?;
+    wait_for(
+        lab,
+        "n1",
+        &format!(
+            "! {VERIFY} > result 2>&1 && grep 'is whole' result && grep 'was replaced' result"
+        ),
+    )?;
+    let key = "pvecmctl export | grep recipient";
+    let new = n1.sh(key)?;
+    refuses(n1, "pvecmctl copy enable mistyped", "the settings are unchanged")?;
+    n1.sh("pvecmctl undo --yes 2>&1 | grep 'undoing.*--new-key'")?;
+    ensure!(n1.sh(key)? == new, "undo has brought the earlier key back");
+    let leave_out = r#"[{"op": "remove", "path": "/spec/outsideCopy"}]"#;
+    wait_for(lab, "n1", "pvecmctl copy write")?;
+    lab.host("n2")?
+        .sh(&format!("kubectl patch pvecluster prod --type json --patch '{leave_out}'"))?;
+    refuses(n1, "pvecmctl apply -f - --yes < earlier.yaml", "would replace the key")
 }
 
 fn a_single_node_is_rebuilt(lab: &Lab, saved: &Saved) -> Result<()> {

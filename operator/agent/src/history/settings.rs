@@ -3,7 +3,7 @@
 
 use std::io;
 
-use pvecm_crds::cluster::FileHistory;
+use pvecm_crds::cluster::{DEFAULT_MAX_AGE_DAYS, FileHistory};
 
 use super::error::HistoryError;
 use crate::host::small_file::{self, Stored};
@@ -40,7 +40,7 @@ pub(crate) fn bounds(host: &Host) -> Result<Bounds, HistoryError> {
         return Err(HistoryError::Off);
     }
     Ok(Bounds {
-        max_age_secs: i64::from(settings.max_age_days.unwrap_or(30)) * DAY_SECS,
+        max_age_secs: i64::from(settings.max_age_days.unwrap_or(DEFAULT_MAX_AGE_DAYS)) * DAY_SECS,
         max_size_mib: settings.max_size_mib.unwrap_or(256).unsigned_abs().into(),
     })
 }

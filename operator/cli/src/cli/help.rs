@@ -148,6 +148,7 @@ const EXAMPLES: &[(&str, &str)] = &[
 /// Under `pvecmctl`, only `--help-all` lists these flags. Advice names them where they are needed.
 const RARE_FLAGS: &[&str] = &[
     "all-namespaces",
+    "allow-lost-settings",
     "arm-after",
     "certificate-authority",
     "datacenter",

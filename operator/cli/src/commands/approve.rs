@@ -15,6 +15,7 @@ use crate::dialogue::user;
 use crate::exit::{Verdict, refuse};
 use crate::input::object_name;
 use crate::output::render::affected;
+use crate::output::render::plan_output::{PlanOutput, PlanView};
 use crate::output::{self, Text, say, terms};
 use crate::source::{live, plan};
 
@@ -29,6 +30,9 @@ pub struct Args {
     /// Do not show the change and ask. Without a terminal, the command never does.
     #[arg(short, long)]
     yes: bool,
+    /// Let a host join although it loses settings of its own, such as users or storages.
+    #[arg(long)]
+    allow_lost_settings: bool,
 }
 
 /// Approves a change.
@@ -46,12 +50,21 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         (None, _) => format!("pvecluster/{}", live::cluster_name(&client, &namespace, None).await?),
     };
     let change = find(&client, &namespace, &name).await?;
+    // An approver who may not read the hosts gets no plan.
+    let snapshot = live::snapshot(&client, &namespace, &change.spec.cluster_ref.name).await;
+    let answer = snapshot.ok().and_then(|snapshot| plan::of_cluster(&snapshot).ok());
+    let mut planned = answer.iter().flat_map(PlanOutput::changes);
+    let next = planned.next().filter(|it| it.change == change.metadata.name);
+    if let Some(lost) = next.and_then(PlanView::lost_settings).filter(|_| !args.allow_lost_settings)
+    {
+        refuse!("not approved: {lost}");
+    }
+    let later = planned.find(|it| it.waits.is_some()).map(|it| &it.summary);
     if !args.yes && stdin().is_terminal() && change.outcome().is_none() && !change.spec.approved {
         output::show(&history::details(&change))?;
         output::show(&impact(&client, &namespace, &change).await)?;
         user::require_consent(false, &format!("Approve {}?", change.name_any()))?;
     }
-    let later = later_change(&client, &namespace, &change).await;
     let verdict = report(&client, &namespace, &change).await?;
     if let Some(summary) = later {
         let cluster = format!("{} -n {namespace}", change.spec.cluster_ref.name);
@@ -61,14 +74,6 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         ));
     }
     Ok(verdict)
-}
-
-/// The summary of the next change that will wait for approval.
-async fn later_change(client: &Client, namespace: &str, change: &PveChange) -> Option<String> {
-    let snapshot = live::snapshot(client, namespace, &change.spec.cluster_ref.name).await.ok()?;
-    let answer = plan::of_cluster(&snapshot).ok()?;
-    let later = answer.changes().skip(1).find(|it| it.waits.is_some())?;
-    Some(later.summary.clone())
 }
 
 /// What a change interrupts. An approver who may not read the hosts does not get their guests.

@@ -150,14 +150,19 @@ impl Step {
             live::released(change) > i32::from(is_taken_back)
         });
         let earlier = if has_acted { &self.way_back } else { &self.before };
-        replace_but_pause(spec, PveClusterSpec::deserialize(earlier)?);
+        return_to(spec, PveClusterSpec::deserialize(earlier)?);
         Ok(())
     }
 }
 
-/// Replaces a spec with an earlier one. `rollout.paused` stays as it is.
-pub fn replace_but_pause(spec: &mut PveClusterSpec, mut earlier: PveClusterSpec) {
+/// Replaces a spec with an earlier one. `rollout.paused` stays as it is. So does the key of the outside
+/// copy, because the nodes never use a replaced key again.
+pub fn return_to(spec: &mut PveClusterSpec, mut earlier: PveClusterSpec) {
     earlier.rollout.paused = spec.rollout.paused;
+    if let Some((earlier, present)) = earlier.outside_copy.as_mut().zip(spec.outside_copy.as_ref())
+    {
+        earlier.recipient.clone_from(&present.recipient);
+    }
     *spec = earlier;
 }
 
@@ -186,5 +191,17 @@ mod tests {
             earlier.last().unwrap().restore(&mut spec, &snapshot).unwrap();
             assert_eq!(spec.links[1].priority, Some(10));
         }
+    }
+
+    #[test]
+    fn undo_brings_no_replaced_key_back() {
+        let spec = |storage: &str, key: &str| {
+            let copy = json!({"storage": storage, "recipient": key});
+            PveClusterSpec::deserialize(json!({"nodes": [], "links": [], "outsideCopy": copy}))
+                .unwrap()
+        };
+        let mut present = spec("usb", "new");
+        return_to(&mut present, spec("nas", "old"));
+        assert_eq!(present, spec("nas", "new"));
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kube::{Client, Resource as _, ResourceExt as _};
-use pvecm_crds::cluster::DISARM_ANNOTATION;
+use pvecm_crds::cluster::{DISARM_ANNOTATION, Node};
 use pvecm_crds::maintenance::NODE_ANNOTATION;
 use pvecm_crds::spec::file::without_pause;
 use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
@@ -94,7 +94,8 @@ impl Editor {
                 Earlier::of(&now.cluster).last() == Some(last),
                 "the spec was edited meanwhile; run the command again"
             );
-            Ok(last.restore(spec, now)?)
+            last.restore(spec, now)?;
+            keep_members(spec, &now.cluster)
         };
         Box::pin(self.roll_out(&flags.styled(Style::Undo), restore)).await
     }
@@ -180,6 +181,19 @@ impl Editor {
             None => refuse!("the spec has changed meanwhile; run the command again"),
         }
     }
+}
+
+/// A removal empties the host, and does not give it its earlier settings back.
+fn keep_members(earlier: &PveClusterSpec, cluster: &PveCluster) -> anyhow::Result<()> {
+    let met = cluster.met_spec().into_iter().flat_map(|spec| spec.nodes);
+    let mut joined = met.filter(|node| earlier.nodes.iter().all(|it| it.host() != node.host()));
+    if let Some(Node { name, .. }) = joined.next() {
+        refuse!(
+            "cannot undo: {name} has joined, which replaced its own configuration; remove it with \
+             `kubectl pvecm node remove {name}`"
+        );
+    }
+    Ok(())
 }
 
 /// The object without its status and without what the server maintains.

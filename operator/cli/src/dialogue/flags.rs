@@ -24,6 +24,7 @@ pub enum Style {
 
 /// The flags of every command that applies a spec.
 #[derive(Debug, Clone, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]
 pub struct Flags {
     /// Do not ask, and approve only the changes shown.
     #[arg(short, long)]
@@ -31,9 +32,12 @@ pub struct Flags {
     /// Show the lines that each stage changes.
     #[arg(long)]
     pub diff: bool,
-    /// Take the spec over from another field manager, such as Flux, Argo CD or Helm.
+    /// Take the spec over from another field manager, such as Flux, Argo CD or Helm, or from a later command.
     #[arg(long)]
     pub force_conflicts: bool,
+    /// Let a host join although it loses settings of its own, such as users or storages.
+    #[arg(long)]
+    pub allow_lost_settings: bool,
     /// How long to wait for the cluster to become Ready.
     #[arg(long, default_value = "15m", value_name = "DURATION")]
     #[arg(value_parser = duration::parse_timeout)]
@@ -161,6 +165,11 @@ impl ApplyFlags {
     /// The same flags for an edit that no short command has computed.
     pub fn styled(&self, style: Style) -> Self {
         Self { style, ..self.clone() }
+    }
+
+    /// The same flags for a command whose purpose is to replace the hosts' settings.
+    pub fn allowing_lost_settings(&self) -> Self {
+        Self { common: Flags { allow_lost_settings: true, ..self.common.clone() }, ..self.clone() }
     }
 
     /// Whether the command must not ask.

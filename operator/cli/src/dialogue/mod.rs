@@ -14,6 +14,7 @@ pub mod measure;
 pub mod ownership;
 pub mod preview;
 pub mod proposal;
+mod protections;
 mod rehearsal;
 pub mod rollout;
 mod short;

@@ -17,6 +17,7 @@ use crate::exit::failure;
 use crate::input::Object;
 use crate::output::render::diff::unified;
 use crate::output::render::plan_output::PlanOutput;
+use crate::source::copy_reports::CopyReports;
 use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
 
@@ -45,6 +46,15 @@ impl Preview {
     /// Whether the server already has this spec.
     pub fn keeps_spec(&self) -> bool {
         self.live.as_ref().is_some_and(|live| live.spec == self.edited.cluster.spec)
+    }
+
+    /// The server's spec. If that leaves the outside copy out, it has the one that the nodes go on with.
+    pub fn effective_spec(&self) -> Option<PveClusterSpec> {
+        let mut spec = self.live.as_ref()?.spec.clone();
+        let on_nodes = CopyReports::of(&self.edited).agreed().ok().flatten();
+        let on_nodes = on_nodes.filter(|known| known.is_enabled && known.signer.is_some());
+        spec.outside_copy = spec.outside_copy.or_else(|| Some(on_nodes?.settings.clone()));
+        Some(spec)
     }
 
     /// The plan for the spec that the server has.

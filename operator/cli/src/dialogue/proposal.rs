@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use kube::ResourceExt as _;
 use pvecm_crds::condition::reason;
-use pvecm_crds::spec::protections::replaced_key;
 use pvecm_crds::{PveCluster, yaml};
 
 use super::consent::Consent;
@@ -12,12 +11,14 @@ use super::flags::{ApplyFlags, Flags, HostFields, Style};
 use super::follower::Follower;
 use super::ownership::foreign_managers;
 use super::preview::{Preview, Target};
+use super::protections::{leaving_storage, objection};
 use super::rollout::Rollout;
 use super::short;
 use super::user::{self, Detail};
 use super::write::write_spec;
 use crate::exit::{Verdict, refuse};
 use crate::input::Object;
+use crate::output::render::plan_output::PlanView;
 use crate::output::{self, Text, interruption, terms};
 use crate::source::liveness;
 
@@ -27,7 +28,9 @@ pub const EDITED: &str = "pvecm.io/edited-generation";
 /// Proposes a file that the user has written.
 pub async fn propose_file(target: &Target<'_>, flags: Flags) -> anyhow::Result<Verdict> {
     let shown = target.preview().await?;
-    check_age(&shown, target.file)?;
+    if !flags.force_conflicts {
+        check_age(&shown, target.file)?;
+    }
     match Box::pin(ask_and_roll_out(target, shown, &ApplyFlags::of_file(flags))).await? {
         Some(verdict) => Ok(verdict),
         None => refuse!(
@@ -169,8 +172,7 @@ fn show(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> {
     output::show(&text)
 }
 
-/// Warns if a file was written before the last edit by a command. Such a file must not bring an earlier
-/// key back, because its sheet may be lost or have leaked.
+/// A file that was written before the last edit by a command must not take that edit back on the hosts.
 fn check_age(preview: &Preview, file: &Object<PveCluster>) -> anyhow::Result<()> {
     let Some(live) = preview.live.as_ref().filter(|_| !preview.keeps_spec()) else { return Ok(()) };
     let edited = live.annotations().get(EDITED);
@@ -178,16 +180,13 @@ fn check_age(preview: &Preview, file: &Object<PveCluster>) -> anyhow::Result<()>
         return Ok(());
     }
     let export = format!("`kubectl pvecm export {}` prints the current spec", live.name_any());
-    if let Some((current, older)) = replaced_key(&live.spec, &file.value.spec) {
+    let age = "a command has edited the spec since this file was written";
+    if preview.answer.plan.is_some() || preview.answer.stopped {
         refuse!(
-            "not applied: this file is older than the spec, and would replace the key {current} of the \
-             outside copy with {older}; {export}"
+            "not applied: {age}, and the file may revert that; {export}, and --force-conflicts accepts the revert"
         );
     }
-    output::note(format!(
-        "warning: a command has edited the spec since this file was written, and the file may revert \
-         that; {export}"
-    ));
+    output::note(format!("{age}; {export}"));
     Ok(())
 }
 
@@ -202,6 +201,19 @@ fn refuse_if_unfit(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> 
     }
     if preview.answer.reason == reason::INVALID_SPEC {
         refuse!("not applied: the spec is invalid");
+    }
+    let edited = &preview.edited;
+    let objection = preview.effective_spec().and_then(|stored| {
+        let of_file =
+            objection(&stored, &edited.cluster.spec).filter(|_| flags.style == Style::File);
+        of_file.or_else(|| leaving_storage(&stored, edited))
+    });
+    if let Some(why) = objection {
+        refuse!("not applied: {why}");
+    }
+    let lost = preview.answer.changes().find_map(PlanView::lost_settings);
+    if let Some(lost) = lost.filter(|_| !flags.common.allow_lost_settings) {
+        refuse!("not applied: {lost}");
     }
     let managers = preview.live.as_ref().map(foreign_managers).unwrap_or_default();
     if !managers.is_empty() && !flags.common.force_conflicts {

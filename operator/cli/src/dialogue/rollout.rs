@@ -217,7 +217,8 @@ impl Rollout<'_> {
                 format!("{name} was not in the plan, or is a retry. The plan is now:")
             })?;
             user::show_plan(&answer, self.detail.clone())?;
-            if !self.may_ask || user::confirm("Approve these changes?")? != Some(true) {
+            let may_ask = self.may_ask && answer.changes().all(|it| it.lost_settings().is_none());
+            if !may_ask || user::confirm("Approve these changes?")? != Some(true) {
                 return Ok(unapproved(format!(
                     "{name} is not approved; review it and run `{command}`"
                 )));

@@ -10,7 +10,7 @@ use super::consent::Consent;
 use super::flags::Flags;
 use super::follower::Follower;
 use super::preview::Target;
-use super::proposal::propose_file;
+use super::proposal::{EDITED, propose_file};
 use super::rollout::{self, Rollout};
 use super::user::tests::replying;
 use super::user::{self, Detail, Question};
@@ -20,7 +20,13 @@ use crate::input::Object;
 use crate::source::{live, plan};
 
 fn args(yes: bool) -> Flags {
-    Flags { yes, diff: false, force_conflicts: false, timeout: Duration::ZERO }
+    Flags {
+        yes,
+        diff: false,
+        force_conflicts: false,
+        allow_lost_settings: false,
+        timeout: Duration::ZERO,
+    }
 }
 
 fn file(json: Value) -> Object<PveCluster> {
@@ -103,6 +109,16 @@ async fn nothing_is_written_without_a_yes() {
         let verdict = run_on(&server, &args(false), move |_| reply.map(str::to_owned)).await;
         assert_eq!((verdict, writes(&server)), (Verdict::Findings, Vec::new()));
     }
+}
+
+#[tokio::test]
+async fn a_file_that_is_older_than_a_command_changes_no_host() {
+    let mut live = cluster("Reconciling", "WaitingForApproval");
+    live["metadata"]["annotations"] = json!({EDITED: "1"});
+    live["spec"]["nodes"].as_array_mut().unwrap().push(json!({"name": "later"}));
+    let server = fake::server(&[live, fake::change(7, "NodeRestart")]);
+    let verdict = run_on(&server, &args(true), |_| None).await;
+    assert_eq!((verdict, writes(&server)), (Verdict::Findings, Vec::new()));
 }
 
 #[tokio::test]

@@ -109,3 +109,42 @@ fn a_join_does_not_use_the_option_of_an_earlier_one() {
     assert_eq!(output.code, Some(1), "{output:?}");
     assert!(output.words().contains("--with-guests"), "{output:?}");
 }
+
+#[test]
+fn the_only_node_with_the_storage_of_the_outside_copy_stays() {
+    let remove = |names_others: bool| {
+        let mut objects = objects();
+        let recipient = format!("age1{}", "q".repeat(58));
+        objects[0]["spec"]["outsideCopy"] = json!({"storage": "usb", "recipient": recipient});
+        objects[3]["spec"] = json!({"afterRemoval": "LiveAlone"});
+        objects[3]["status"]["references"] =
+            json!([{"kind": "Storage", "name": "usb", "namesOthers": names_others}]);
+        let server = Server::with(objects);
+        Plugin::new(&server.url()).run("node remove n3 --standalone --timeout 0s --yes").stderr
+    };
+    let refusal = "only n3 has usb";
+    assert!(remove(false).contains(refusal), "{}", remove(false));
+    assert!(!remove(true).contains(refusal));
+}
+
+#[test]
+fn a_join_that_loses_settings_needs_its_option() {
+    let mut objects = objects();
+    objects[4]["status"]["catalog"]["unimported"] = json!(["users (ann@pve)"]);
+    objects[4]["status"]["guests"] = json!([]);
+    // The mock stores no edit, so the spec lists the host already.
+    objects[0]["spec"]["nodes"].as_array_mut().unwrap().push(json!({"name": "n4"}));
+    let add = |flags: &str| {
+        let server = Server::with(objects.clone());
+        Plugin::new(&server.url()).run(&format!("node add n4 --timeout 0s --yes{flags}"))
+    };
+    let refusal = "not applied: n4 loses its users (ann@pve)";
+    let refused = add("").stderr;
+    assert!(refused.contains(refusal), "{refused}");
+    assert!(refused.contains("--yes --allow-lost-settings`"), "{refused}");
+    let allowed = add(" --allow-lost-settings");
+    assert!(
+        allowed.words().contains("ann@pve") && !allowed.stderr.contains(refusal),
+        "{allowed:?}"
+    );
+}

@@ -57,6 +57,24 @@ fn a_rollback_leads_to_undo_first() {
 }
 
 #[test]
+fn undo_removes_no_node_that_has_joined() {
+    let mut objects = edited_by("node add n3");
+    let annotation = &mut objects[0]["metadata"]["annotations"]["pvecm.io/earlier-specs"];
+    let mut earlier: Value = serde_json::from_str(annotation.as_str().unwrap()).unwrap();
+    for spec in ["before", "wayBack"] {
+        earlier["steps"][0][spec]["nodes"].as_array_mut().unwrap().pop();
+    }
+    *annotation = earlier.to_string().into();
+    let undo = |objects| plugin(objects).run_as_pvecmctl("undo --dry-run").stderr;
+    assert!(!undo(objects.clone()).contains("has joined"));
+    let spec = objects[0]["spec"].to_string();
+    objects[0]["status"]["met"] =
+        json!({"generation": 1, "configDigest": "0".repeat(64), "spec": spec});
+    let shown = undo(objects);
+    assert!(shown.contains("n3 has joined") && shown.contains("node remove n3"), "{shown}");
+}
+
+#[test]
 fn an_edit_that_stalls_the_cluster_names_undo() {
     let command = "link add 10.0.0.0/24 --timeout 0s --yes";
     let mut objects = edited_by(command);

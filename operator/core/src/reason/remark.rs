@@ -16,6 +16,8 @@ pub struct Remark {
 pub enum RemarkKind {
     /// Something is gone after the change.
     Loss,
+    /// A joining host loses a setting of its own, which nobody has accepted by name.
+    LostSetting,
     /// The administrator may have to act.
     Warning,
     /// Nothing is to be done.
@@ -23,6 +25,16 @@ pub enum RemarkKind {
 }
 
 impl Remark {
+    /// Whether something is gone after the change.
+    #[must_use]
+    pub const fn is_loss(&self) -> bool {
+        matches!(self.kind, RemarkKind::Loss | RemarkKind::LostSetting)
+    }
+
+    pub(crate) const fn lost_setting(text: String) -> Self {
+        Self { kind: RemarkKind::LostSetting, text }
+    }
+
     pub(crate) const fn loss(text: String) -> Self {
         Self { kind: RemarkKind::Loss, text }
     }

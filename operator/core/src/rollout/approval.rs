@@ -16,7 +16,7 @@ use crate::ids::{HostName, LinkNumber};
 use crate::kinds::definition::Interrupts;
 use crate::kinds::list::definition;
 use crate::plan::remarks_on;
-use crate::reason::RemarkKind;
+use crate::reason::Remark;
 use crate::situation::Situation;
 use crate::situation::desired::{Approval, MaxRisk, Rollout};
 use crate::situation::observed::ObservedCluster;
@@ -87,7 +87,7 @@ pub fn need_of_away(stages: &[Stage], observed: &ObservedCluster) -> Option<Need
 
 /// Requires approval for a loss that no edit of the spec has named.
 fn need_of_loss(stages: &[Stage], situation: Situation<'_>) -> Option<Need> {
-    if remarks_on(stages, situation).iter().any(|remark| remark.kind == RemarkKind::Loss) {
+    if remarks_on(stages, situation).iter().any(Remark::is_loss) {
         return Some(Need::Loss);
     }
     let links =
@@ -215,9 +215,8 @@ impl fmt::Display for Interruption {
         self.reset_hosts.iter().try_for_each(|host| {
             write!(
                 f,
-                "; {host} keeps running with an empty /etc/pve, without the cluster's firewall \
-                 rules, users and second factors, and its backup in /var/lib/pve-cluster/backup \
-                 contains the cluster's secrets"
+                "; {host} keeps running with an empty /etc/pve and its firewall rules, and erases \
+                 the cluster's users, second factors and secrets"
             )
         })
     }

@@ -38,7 +38,7 @@ pub struct Manifest {
     /// The name of the cluster, or that of a single host.
     pub cluster: String,
     pub written_at: Timestamp,
-    recipient: String,
+    pub recipient: String,
     pub signer: String,
     /// Tells a node, which cannot decrypt, whether anything has changed since.
     pub contents_digest: Digest,

@@ -9,7 +9,7 @@ use pvecm_core::pve::outside_copy::hold::GUESTS_HELD;
 use pvecm_core::pve::outside_copy::restore::signing_key_path;
 use pvecm_core::pve::outside_copy::sheet::key_name;
 use pvecm_core::pve::outside_copy::storage::{STORAGES, place};
-use pvecm_crds::outside_copy::OutsideCopy;
+use pvecm_crds::outside_copy::{DEFAULT_KEEP_DAILY, OutsideCopy};
 use ring::rand::SystemRandom;
 use ring::signature::Ed25519KeyPair;
 
@@ -168,7 +168,7 @@ pub fn write_if_changed(
             return Ok(Current { path, manifest, is_new: false, weakness: None });
         }
     }
-    let keep_daily = copy.keep_daily.unwrap_or(30).try_into()?;
+    let keep_daily = copy.keep_daily.unwrap_or(DEFAULT_KEEP_DAILY).try_into()?;
     let bytes = author.encode(&contents, now)?;
     let manifest = SignedCopy::decode(&bytes)?.manifest;
     let path = directory

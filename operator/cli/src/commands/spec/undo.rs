@@ -13,7 +13,7 @@ use pvecm_crds::spec::{Version, take_back};
 use pvecm_crds::{PveChange, PveCluster, PveClusterSpec};
 
 use crate::connection::Connection;
-use crate::dialogue::earlier::{Earlier, replace_but_pause};
+use crate::dialogue::earlier::{Earlier, return_to};
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::{ApplyFlags, EditFlags, Style};
 use crate::exit::{Verdict, refuse};
@@ -53,7 +53,7 @@ pub async fn undo(
                 now.cluster.spec == snapshot.cluster.spec,
                 "the spec was edited meanwhile; run the command again"
             );
-            replace_but_pause(spec, met.clone());
+            return_to(spec, met.clone());
             Ok(())
         };
         return editor.propose(&flags.styled(Style::Undo), restore).await;

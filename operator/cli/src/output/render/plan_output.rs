@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use pvecm_core::change::{Action, Parent, Risk, Stage};
 use pvecm_core::ids::{Digest, Fingerprint, HostName};
 use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic, Transfer};
-use pvecm_core::reason::{Cure, Obstacle, Reason, Remark, Step};
+use pvecm_core::reason::{Cure, Obstacle, Reason, Remark, RemarkKind, Step};
 use pvecm_core::rollout::approval::{Interruption, Need};
 use pvecm_core::situation::observed::ObservedCluster;
 use serde::Serialize;
 
+use crate::output::command_line;
 use crate::output::render::affected::{self, RunningGuests};
 use crate::output::render::diff::unified;
 
@@ -173,6 +174,21 @@ pub struct PlanSource<'a> {
     pub stages: &'a [Stage],
     /// What it loses, and what else the administrator should know.
     pub remarks: &'a [Remark],
+}
+
+impl PlanView {
+    /// Why this waiting change must not be approved without `--allow-lost-settings`.
+    pub fn lost_settings(&self) -> Option<String> {
+        let lost = self.remarks.iter().filter(|remark| remark.kind == RemarkKind::LostSetting);
+        let lost: Vec<&str> = lost.map(|remark| remark.text.as_str()).collect();
+        (self.waits.is_some() && !lost.is_empty()).then(|| {
+            format!(
+                "{}; create in the cluster what you still need, and run `{} --allow-lost-settings`",
+                lost.join("; "),
+                command_line::typed()
+            )
+        })
+    }
 }
 
 impl PlanOutput {

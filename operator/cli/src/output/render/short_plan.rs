@@ -1,7 +1,6 @@
 //! The plan of a short command: what changes, what is interrupted, what is lost, and how long it takes.
 
 use pvecm_core::change::Risk;
-use pvecm_core::reason::RemarkKind;
 
 use super::affected;
 use super::plan_output::{PlanOutput, PlanView, StageView};
@@ -53,7 +52,7 @@ pub fn warnings(answer: &PlanOutput, known: &[String]) -> Vec<(&'static str, Str
     add(&mut facts, "Ends", answer.ends.iter().cloned());
     add(&mut facts, "Loses", answer.changes().filter_map(losses));
     let remarks = answer.changes().flat_map(|change| &change.remarks);
-    let warnings = remarks.filter(|remark| remark.kind != RemarkKind::Loss);
+    let warnings = remarks.filter(|remark| !remark.is_loss());
     add(&mut facts, label::WARNING, warnings.map(|remark| remark.text.clone()));
     let keys =
         stages(answer).flat_map(|stage| &stage.sealing_keys).filter(|_| terms::are_technical());
@@ -82,7 +81,7 @@ fn add(
 
 /// The losses of a change continue each other, so they share a line.
 fn losses(change: &PlanView) -> Option<String> {
-    let losses = change.remarks.iter().filter(|remark| remark.kind == RemarkKind::Loss);
+    let losses = change.remarks.iter().filter(|remark| remark.is_loss());
     let texts: Vec<&str> = losses.map(|loss| loss.text.as_str()).collect();
     (!texts.is_empty()).then(|| texts.join("; "))
 }

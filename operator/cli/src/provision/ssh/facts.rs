@@ -52,6 +52,8 @@ pub struct Facts {
     pub members: Value,
     /// The IDs of the guests in its /etc/pve.
     pub guests: Vec<String>,
+    /// The IDs of the guests whose process runs on it.
+    pub running_guests: Vec<String>,
     /// Its addresses, apart from loopback and link-local ones.
     pub addresses: Vec<IpNet>,
     /// Its network interfaces that are no port of a bridge or bond. Empty if they are unknown.
@@ -109,6 +111,7 @@ impl Facts {
         let hostname = reply.get("hostname").unwrap_or_default();
         let json = |key| reply.file(key).and_then(|text| serde_json::from_str(&text).ok());
         let guests: Value = json("guests").unwrap_or_default();
+        let running = reply.get("running").unwrap_or_default();
         let addresses = reply.get("addresses").unwrap_or_default();
         let interfaces = reply.get("interfaces").unwrap_or_default();
         Self {
@@ -119,6 +122,7 @@ impl Facts {
                 .flatten()
                 .map(|(id, _)| id.clone())
                 .collect(),
+            running_guests: running.split_whitespace().map(str::to_owned).collect(),
             addresses: addresses.split(' ').filter_map(|text| text.parse().ok()).collect(),
             hostname: hostname.split('.').next().unwrap_or_default().to_owned(),
             machine_id: reply.get("machine-id"),

@@ -37,6 +37,14 @@ installed_version() {
         sed -n 's/^installed //p'
 }
 
+# A PID file outlives a killed QEMU, so the process must name that file.
+running_guests() {
+    for file in /run/qemu-server/*.pid; do
+        if [ -s "$file" ] && grep -qsF "$file" "/proc/$(cat "$file")/cmdline"; then basename "$file" .pid; fi
+    done
+    sed -n 's|.* @/var/lib/lxc/\([0-9]*\)/command$|\1|p' /proc/net/unix | sort -u
+}
+
 facts() {
     reply uid "$(id -u)"
     reply hostname "$(uname -n)"
@@ -50,6 +58,7 @@ facts() {
     reply qnetd "$(if command -v dpkg >/dev/null; then installed_version corosync-qnetd; else command -v corosync-qnetd; fi)"
     reply conf "$(encoded /etc/pve/corosync.conf)"
     reply guests "$(encoded /etc/pve/.vmlist)"
+    reply running "$(running_guests 2>/dev/null | xargs)"
     reply addresses "$(ip -oneline address show scope global 2>/dev/null | tr -s ' ' | cut -d' ' -f4 | xargs)"
     reply interfaces "$(ip -oneline link show 2>/dev/null | grep -v ' master ' | cut -d' ' -f2 | sed 's/[@:].*//' | xargs)"
     members=$(encoded /etc/pve/.members)

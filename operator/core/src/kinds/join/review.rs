@@ -138,8 +138,8 @@ impl JoinReview<'_> {
             remarks.extend(hidden_content(joiner, *member).into_iter().map(Remark::warning));
         }
         remarks.extend(lost.iter().enumerate().map(|(at, loss)| match at {
-            0 => Remark::loss(format!("{host} loses its {loss}")),
-            _ => Remark::loss(format!("its {loss}")),
+            0 => Remark::lost_setting(format!("{host} loses its {loss}")),
+            _ => Remark::lost_setting(format!("its {loss}")),
         }));
         remarks
     }

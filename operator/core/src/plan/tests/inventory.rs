@@ -113,7 +113,7 @@ fn a_host_with_an_unreadable_guest_list_neither_leaves_nor_joins() {
 fn a_removal_states_what_the_node_loses_and_a_separation_does_not() {
     let mut world = shrinking();
     let shown = Interruption::of(&proposed(&world).stages).to_string();
-    for fact in ["n4 keeps running", "firewall", "users", "second factor", "cluster's secrets"] {
+    for fact in ["n4 keeps running", "firewall", "users", "second factors and secrets", "erases"] {
         assert!(shown.contains(fact), "{fact}: {shown}");
     }
     world.host(4).lives_alone = true;

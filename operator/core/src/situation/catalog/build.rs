@@ -6,7 +6,7 @@ use super::definitions::{self, CPU_MODELS, SDN, vnet_firewall};
 use super::firewall::{BLACKLIST, ENABLE, Firewall, NO_EBTABLES};
 use super::guest::GuestReferences;
 use super::losses::{ALL_FILES, OTHER_SECTION_FILES, describe_files, unimported};
-use super::model::{Catalog, Files, Settings, entry_name, files_in, split_name, text};
+use super::model::{Catalog, Files, Settings, entry_name, files_in, setting, split_name, text};
 use super::other_files::other_files;
 use super::{backups, free_ids, stale, storage, volumes};
 use crate::pve::history::paths::USED_GUEST_IDS;
@@ -18,6 +18,7 @@ pub const NODE_FILES: [&str; 2] = ["host.fw", "config"];
 /// The directory with the credentials of storages.
 pub const KEY_DIRECTORY: &str = "priv/storage";
 
+const AUTHORIZED_KEYS: &str = "priv/authorized_keys";
 const CLUSTER_FIREWALL: &str = "firewall/cluster.fw";
 
 /// The directories whose files a node's catalog needs, below /etc/pve.
@@ -36,7 +37,7 @@ pub fn is_parsed(path: &str, is_own: impl Fn(u32) -> bool) -> bool {
     let (directory, name) = path.rsplit_once('/').unwrap_or(("", path));
     let shared = ["datacenter.cfg", "jobs.cfg", "storage.cfg", "user.cfg", "vzdump.cron"];
     shared.contains(&path)
-        || [CLUSTER_FIREWALL, CPU_MODELS, SDN, USED_GUEST_IDS].contains(&path)
+        || [AUTHORIZED_KEYS, CLUSTER_FIREWALL, CPU_MODELS, SDN, USED_GUEST_IDS].contains(&path)
         || OTHER_SECTION_FILES.iter().any(|(file, _)| *file == path)
         || ["mapping", "sdn/firewall"].contains(&directory)
         || directory == "firewall" && guest_id(name, ".fw").is_some_and(&is_own)
@@ -77,6 +78,7 @@ impl Catalog {
         backups::define_jobs(&mut catalog, files, node, owners);
         stale::find(&mut catalog, files, |id| owners.contains_key(&id));
         catalog.add_files(files, node);
+        catalog.add_ssh_keys(text(files, AUTHORIZED_KEYS));
         catalog.add_other_files(files, node, owners);
         catalog.add_leftovers(files, owners, removed);
         catalog.add_uses(files, node, &firewall);
@@ -93,6 +95,19 @@ impl Catalog {
         for name in NODE_FILES {
             if files.contains_key(&format!("nodes/{node}/{name}")) {
                 self.define("node-file", name, Settings::new());
+            }
+        }
+    }
+
+    /// Names each key by its comment. Those of the nodes are left out, because a join shares them again.
+    fn add_ssh_keys(&mut self, authorized: &str) {
+        for line in authorized.lines().filter(|line| !line.trim_start().starts_with('#')) {
+            let mut words = line.split_whitespace().skip_while(|word| !word.starts_with("AAAA"));
+            let Some(key) = words.next() else { continue };
+            let comment = words.next().unwrap_or("no comment");
+            if !comment.starts_with("root@") {
+                let settings = Settings::from([setting("key", key)]);
+                self.define("ssh-key", &format!("{comment:.64}"), settings);
             }
         }
     }

@@ -39,7 +39,7 @@ const ACCESS: [(&str, usize, &str); 6] = [
 ];
 
 /// The definitions that stay behind unless the cluster has the same.
-const DEFINITIONS: [(&str, &str); 11] = [
+const DEFINITIONS: [(&str, &str); 13] = [
     ("storage", "storages"),
     ("firewall", "cluster.fw settings"),
     ("alias", "firewall aliases"),
@@ -51,6 +51,8 @@ const DEFINITIONS: [(&str, &str); 11] = [
     ("directory-mapping", "directory mappings"),
     ("vnet", "VNets"),
     ("node-file", "node files"),
+    ("ssh-key", "SSH keys for root"),
+    ("copy-key", "outside copy and its key"),
 ];
 
 /// Describes the configuration that no join imports. A new installation has none.
@@ -147,16 +149,5 @@ pub(crate) fn notes(own: &Catalog, cluster: &Catalog, node: &str, imports: bool)
              you restrict their `nodes`"
         )
     });
-    keys.into_iter().chain(jobs).chain(local).chain(ended_copy(own, cluster, node)).collect()
-}
-
-/// The settings and the signing key of an outside copy are in the database that a join replaces.
-fn ended_copy(own: &Catalog, cluster: &Catalog, node: &str) -> Option<String> {
-    let names = own.of_kind("copy-key").map(|(name, _)| name);
-    let lost =
-        names.filter(|name| !cluster.definitions.contains_key(&entry_name("copy-key", name)));
-    let keys = describe("key", lost)?;
-    Some(format!(
-        "the outside copy of {node} ends, and the sheet with its {keys} opens no later copy"
-    ))
+    keys.into_iter().chain(jobs).chain(local).collect()
 }

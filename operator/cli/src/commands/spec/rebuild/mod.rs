@@ -63,7 +63,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let mut verdict = match existing {
         None => Box::pin(create(args, &editor, &lost, enrolment, sessions, connection)).await?,
         Some(_) if enrolled_as(&first.facts, &hosts).is_some() => {
-            Box::pin(editor.propose(&args.apply, |_, _| Ok(()))).await?
+            Box::pin(editor.propose(&args.apply.allowing_lost_settings(), |_, _| Ok(()))).await?
         }
         Some(old) => {
             let hosts: Vec<_> =
@@ -119,7 +119,7 @@ async fn create(
     let client = editor.client.clone();
     let namespace = editor.namespace.clone();
     let target = Target { client, namespace, file: &checked(without_defaults(&cluster))? };
-    match Box::pin(propose_edit(&target, None, &args.apply)).await? {
+    match Box::pin(propose_edit(&target, None, &args.apply.allowing_lost_settings())).await? {
         Some(verdict) => Ok(verdict),
         None => refuse!("not applied: the hosts have changed; run the command again"),
     }

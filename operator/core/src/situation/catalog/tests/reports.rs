@@ -36,6 +36,18 @@ fn a_join_without_guests_lists_what_this_host_loses() {
 }
 
 #[test]
+fn an_administrators_ssh_key_is_a_loss_unless_the_cluster_has_it() {
+    let keys = |text| [("priv/authorized_keys", text)];
+    let own = keys("ssh-rsa AAAAn3 root@n3\nfrom=\"10.0.0.9\" ssh-rsa AAAAann ann@laptop\n");
+    for cluster in ["ssh-rsa AAAAn1 root@n1\n", "ssh-rsa AAAAother ann@laptop\n"] {
+        let summaries = without_guests(&own, &keys(cluster)).summaries();
+        assert_has(&summaries, "n3 loses its SSH keys for root (ann@laptop)");
+    }
+    let same = keys("ssh-rsa AAAAann ann@laptop\n");
+    assert!(!without_guests(&own, &same).summaries().contains("loses"));
+}
+
+#[test]
 fn an_import_lists_only_what_stays_behind() {
     let own = [
         (STORAGES, "zfspool: tank\n\tpool tank\n\nnfs: old\n\tdisable\n"),
