@@ -1,4 +1,4 @@
-//! Holds the production scenario to the plugin's list of commands.
+//! Holds the production scenario to the plugin's list of commands, and to their shortest forms.
 
 use std::process::Command;
 
@@ -32,8 +32,11 @@ const REBUILD: &str = "rebuild";
 /// It serves the page. `page.yaml` has a step for each button, and a test of the plugin checks that.
 const PAGE: &str = "ui";
 
+/// Options that accept no harm, and that the lab needs: it has no packaged agent, and little time.
+const NEUTRAL: [&str; 4] = ["--yes", "--package", "--heartbeat", "--ssh"];
+
 #[test]
-fn each_command_that_changes_a_cluster_has_a_step() -> Result<()> {
+fn each_command_that_changes_a_cluster_has_a_step_in_its_shortest_form() -> Result<()> {
     let steps = all_steps()?;
     let lines: Vec<&str> = steps.iter().flat_map(Step::command_lines).collect();
     let mut missing = commands_below("")?;
@@ -42,9 +45,28 @@ fn each_command_that_changes_a_cluster_has_a_step() -> Result<()> {
         missing.retain(|command| !begins_with(command, exempt));
         ensure!(missing.len() < before, "the plugin has no command `{exempt}`");
     }
-    missing.retain(|command| !lines.iter().any(|line| begins_with(line, command)));
-    ensure!(missing.is_empty(), "production/steps.yaml has no step that runs {missing:?}");
+    let mut without_step = Vec::new();
+    for command in missing {
+        let usage = usage(&help(&command)?).to_owned();
+        let is_needed = |word: &str| NEUTRAL.contains(&word) || usage.contains(word);
+        let is_shortest =
+            |line: &&str| line.split(' ').all(|word| !word.starts_with("--") || is_needed(word));
+        if !lines.iter().copied().filter(is_shortest).any(|line| begins_with(line, &command)) {
+            without_step.push(command);
+        }
+    }
+    ensure!(without_step.is_empty(), "production/steps.yaml lacks the shortest {without_step:?}");
     Ok(())
+}
+
+fn help(words: &str) -> Result<String> {
+    let mut plugin = Command::new(binaries::find("kubectl-pvecm")?);
+    command::run(plugin.args(words.split_whitespace()).arg("-h"))
+}
+
+/// The line that names the required options.
+fn usage(help: &str) -> &str {
+    help.lines().find(|line| line.starts_with("Usage:")).unwrap_or_default()
 }
 
 fn begins_with(line: &str, words: &str) -> bool {
@@ -53,9 +75,8 @@ fn begins_with(line: &str, words: &str) -> bool {
 
 /// The complete commands that begin with these words, from the plugin's own help.
 fn commands_below(words: &str) -> Result<Vec<String>> {
-    let mut plugin = Command::new(binaries::find("kubectl-pvecm")?);
-    let help = command::run(plugin.args(words.split_whitespace()).arg("-h"))?;
-    if !help.lines().any(|line| line.starts_with("Usage:") && line.ends_with("<COMMAND>")) {
+    let help = help(words)?;
+    if !usage(&help).ends_with("<COMMAND>") {
         return Ok(vec![words.to_owned()]);
     }
     let mut commands = Vec::new();

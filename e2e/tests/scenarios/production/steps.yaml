@@ -33,10 +33,12 @@
       END
   - {on: [n1, n2, n3, n4], until: iptables-save | grep PVEFW-HOST-IN}
   - rememberGuestsOf: [n1]
+  - {run: create three-nodes root@n2 root@n1 --package pvecm-agent.deb --yes, exit: 1, says: ["has guests: 101"]}
   # The first run ends before it has approved anything, as if its SSH session were closed.
-  - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --package pvecm-agent.deb --yes --timeout 0s
+  # Only n1 gets the firewall rules for a server that runs on it, so the others' rules differ.
+  - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --allow-lost-settings --package pvecm-agent.deb --yes --timeout 0s
     exit: 1
-  - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --package pvecm-agent.deb --yes
+  - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --allow-lost-settings --package pvecm-agent.deb --yes
 
 - name: guests
   short: true
@@ -53,6 +55,9 @@
       printf 'name: files\nonboot: 1\n' > nodes/n3/qemu-server/301.conf
       printf 'vzdump: nightly\n\tschedule 02:00\n\tnode n2\n\tstorage backup\n\tvmid 201,202\n' > jobs.cfg
       printf 'vm: 100\n\nvm: 300\n' > ha/resources.cfg
+      echo 'user:operator@pve:1:0::::::' >> user.cfg
+      mkdir -p priv/storage; echo correct-horse-battery > priv/storage/pbs.pw
+  - rememberSettingsOf: n1
   - {on: [n2, n3], until: grep 300 /etc/pve/ha/resources.cfg}
   - {on: [n2], sh: qm start 201; pct start 202}
   - {on: [n3], sh: qm start 301}
@@ -84,7 +89,8 @@
       mkdir -p /mnt/backup /run/disk/lower /run/disk/upper /run/disk/work
       mount -t overlay backup -o lowerdir=/run/disk/lower,upperdir=/run/disk/upper,workdir=/run/disk/work /mnt/backup
   - run: export > earlier.yaml
-  - run: copy enable backup
+  - {run: copy enable mistyped, exit: 1, says: [the settings are unchanged]}
+  - {run: copy enable backup, says: [The recovery sheet is]}
   - {on: [n1], sh: ls /mnt/backup/pvecm-copies/*/*.tar}
   - {run: apply -f earlier.yaml --yes, says: [the outside copy on backup goes on]}
   - {on: [n1, n2, n3], until: "grep 'isFromSpec.:false' /var/lib/pvecm-agent/outside-copy.json"}
@@ -108,6 +114,7 @@
   do:
   - {on: [desk], sh: apt install ./pvecm-server_*.deb}
   - {run: adopt --allow-host-edits --heartbeat 5 --yes, says: [-dport 6443, "three-nodes: Ready"]}
+  - run: adopt --yes
   - {on: [desk], sh: mv ssh-config .ssh/config}
 
 - name: apply
@@ -129,16 +136,21 @@
   do:
   - {on: [n4], sh: qm create 401 --name own --onboot 1; qm start 401}
   - rememberGuestsOf: [n4]
+  - {run: node add root@n4 --package pvecm-agent.deb --yes, exit: 1, says: ["has guests: 401", --with-guests]}
   - run: host enrol --ssh root@n4 --allow-host-edits --heartbeat 5 --package pvecm-agent.deb
   - kubectl: wait pvehost/n4 --for=jsonpath={.status.guests[0]}=401 --timeout=90s
-  - run: node add root@n4 --with-guests --package pvecm-agent.deb --yes
+  - run: node add root@n4 --with-guests --allow-lost-settings --package pvecm-agent.deb --yes
   # This fails if the option has outlasted its command.
   - kubectl: 'patch pvehost/n4 --dry-run=server --type=json --patch=[{"op":"test","path":"/spec/importGuests","value":null}]'
+
+- name: undo-a-join
+  do:
+  - {run: undo --yes, exit: 1, says: [n4 has joined, node remove n4]}
 
 - name: qdevice-add
   short: true
   do:
-  - run: qdevice add root@w1 --address 10.49.0.101 --package pvecm-agent.deb --yes
+  - run: qdevice add root@w1 --package pvecm-agent.deb --yes
   - {on: [n3], until: "corosync-quorumtool -s | grep 'Total votes: *5'"}
 
 - name: link-add
@@ -164,17 +176,20 @@
 
 - name: link-move
   do:
+  - {run: link move 1 10.52.0.0/24 --yes, exit: 1, says: [not applied]}
   - run: link move 1 10.52.0.0/24 --interface net2 --yes
   - {on: [n4], sh: corosync-cfgtool -s | grep 10.52.0.4}
 
 - name: migration-set
   do:
   - run: migration set --network 10.50.0.0/24 --interface net0 --yes
+  - run: migration set --type secure --yes
   - {on: [n4], sh: grep 10.50.0.0/24 /etc/pve/datacenter.cfg}
 
 - name: accept
   do:
   - {run: accept SharedCard --node n4, says: [SharedCard is accepted for n4]}
+  - run: accept SharedCard
   - {run: accept SharedCard --withdraw, says: [no longer accepted]}
 
 - name: manual-edit
@@ -308,6 +323,7 @@
 
 - name: network-move
   do:
+  - {run: network move 10.60.0.0/24 --yes, exit: 1, says: [gateway]}
   - {run: network move 10.60.0.0/24 --gateway 10.60.0.254 --yes, exit: 1, says: [machines in 10.49.0.0/24, needs approval]}
   - approveUntil: AsWanted
   - {on: [n1, n2, n3, n4], sh: "! ip address | grep 10.49.0"}
@@ -352,11 +368,12 @@
     sh: |
       dpkg-deb --raw-extract pvecm-agent.deb newer
       sed -i 's/^Version: .*/&+1/' newer/DEBIAN/control
-      dpkg-deb --build -Znone newer
+      dpkg-deb --build -Zgzip -z1 newer
   - {run: host upgrade n1 --package newer.deb --yes, says: ["n1: installing", "n1: connected"]}
 
 - name: host-enrol
   do:
+  - run: host enrol --ssh n1 --package pvecm-agent.deb
   - run: host enrol --renew --ssh n1 --heartbeat 2 --package pvecm-agent.deb
 
 - name: host-away
@@ -377,6 +394,8 @@
   members: [n1, n2, n3]
   standalone: [n4]
   do:
+  - {run: node remove n4 --yes, exit: 1, says: ["401", not applied]}
+  - {run: node remove n4 --standalone --yes, exit: 1, says: [--share-storage backup]}
   - {run: node remove n4 --standalone --share-storage backup --yes --timeout 0s, exit: 1}
   - run: node remove n4 --standalone --share-storage backup --yes
 
@@ -420,4 +439,5 @@
   - {on: [desk], sh: pvecm-server status --wait 120}
   - kubectl: wait pvehost/n2 pvehost/n3 --for=condition=Connected=False --timeout=3m
   - kubectl: wait pvehost/n1 --for=condition=Connected --timeout=3m
+  - {run: "recover three-nodes --survivors n1 --dead mail1,n3 --because fire", exit: 1, says: [--yes-they-are-off]}
   - run: recover three-nodes --survivors n1 --dead mail1,n3 --because fire --yes-they-are-off mail1,n3
