@@ -46,6 +46,10 @@ fn each_task_takes_at_most_two_runs() -> Result<()> {
     takes_two_runs(&lab, "node remove n4")?;
     expect(&lab, "host remove n4", 0, &["n4 is forgotten"])?;
     expect(&lab, "check", 0, &[])?;
+    let n1 = lab.host("n1")?;
+    n1.sh("qm create 900; qm start 900; mv /etc/pve/local/qemu-server/900.conf .")?;
+    expect(&lab, "uninstall --yes", 1, &["files restore 900"])?;
+    n1.sh("mv 900.conf /etc/pve/local/qemu-server; qm stop 900; qm destroy 900")?;
     expect(&lab, "uninstall --yes", 0, &["apt purge pvecm-server"])?;
     ensure!(get(&lab, &["pveclusters,pvehosts"])?["items"] == serde_json::json!([]));
     lab.host("n1")?.sh("! dpkg --status pvecm-agent && corosync-quorumtool -s")?;
