@@ -106,12 +106,16 @@ async fn take_back_with_revert(
     };
     repository.assert_hosts(hosts, "after the switch to Revert");
     assert_named(repository, named);
-    if matches!(then, Then::Reverts(_)) {
+    if let Then::Reverts(fields) = then {
         repository.sync(&with_default_policy(&later.commit)).await;
         repository.assert_hosts(&later.hosts, "after the second edit");
         repository.sync(&with_default_policy(&earlier.commit)).await;
-        repository.assert_hosts(&earlier.hosts, "by default");
-        assert_named(repository, &[]);
+        // Only an explicit policy removes a QDevice, because it protects quorum.
+        let is_kept = *fields == ["quorum.device"];
+        let (hosts, named) =
+            if is_kept { (&later.hosts, *fields) } else { (&earlier.hosts, [].as_slice()) };
+        repository.assert_hosts(hosts, "by default");
+        assert_named(repository, named);
     }
 }
 
