@@ -5203,9 +5203,8 @@ spec:
                 maxItems: 16
                 type: array
               features:
-                description: The optional parts of a plan that the agent supports.
-                  The operator uses one only if every host of the change lists it.
-                  `FormerMember` means that the host was made standalone manually.
+                description: '`Qdevice` if corosync-qdevice is installed. `FormerMember`
+                  if the host was made standalone manually.'
                 items:
                   maxLength: 64
                   minLength: 1
@@ -5347,8 +5346,7 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               health:
-                description: The results of the agent's health checks. An older agent
-                  reports none.
+                description: The results of the agent's health checks.
                 nullable: true
                 properties:
                   bootedAt:
@@ -6004,7 +6002,6 @@ spec:
                     properties:
                       cephObjects:
                         description: Whether the obstacle is an objection of Ceph.
-                          An agent of an earlier release does not report it.
                         nullable: true
                         type: boolean
                       obstacle:
@@ -7036,6 +7033,15 @@ spec:
                 - writable
                 type: object
                 x-kubernetes-map-type: atomic
+              protocolLevel:
+                description: The level of the plans and messages that the agent knows.
+                  A change starts only if each of its hosts has the operator's level.
+                  Absent from agents before 0.4.0.
+                format: int32
+                maximum: 65535
+                minimum: 0
+                nullable: true
+                type: integer
               quorum:
                 description: Quorum and votes. Absent while corosync is not running.
                 nullable: true

@@ -13,19 +13,15 @@ pub const BOOTSTRAP_PATH: &str = "/etc/pvecm-agent/bootstrap.yaml";
 
 /// The name in the certificate of a server that runs on a node. Clients verify this name, because the
 /// node's address can change (ADR 32).
-#[doc(hidden)]
 pub const NODE_SERVER_NAME: &str = "pvecm-server";
 
 /// The file with which an agent keeps a replaced server from starting. It has the reason and the next step.
-#[doc(hidden)]
 pub const SERVER_RETIRED_PATH: &str = "/var/lib/pvecm-server/retired";
 
 /// The file in which an agent stores the addresses that the server's node has or had, as JSON.
-#[doc(hidden)]
 pub const SERVER_ADDRESSES_PATH: &str = "/var/lib/pvecm-agent/server-addresses.json";
 
 /// The `ServiceAccount` of a host's agent.
-#[must_use]
 pub fn account_name(host: &HostName) -> String {
     format!("pvecm-host-{host}")
 }
@@ -59,23 +55,18 @@ pub struct Bootstrap {
 }
 
 /// The default of [`Bootstrap::arm_after_seconds`].
-#[must_use]
 pub const fn arm_after_seconds() -> u32 {
     300
 }
 
 impl Bootstrap {
     /// Whether the server runs on a node, and so can move and be replaced.
-    #[doc(hidden)]
-    #[must_use]
     pub fn has_server_on_node(&self) -> bool {
         self.tls_server_name.as_deref() == Some(NODE_SERVER_NAME)
     }
 
     /// The hosts and ports at which the server may be, the most likely first. Only a server on a node
     /// has more than one. `stored` is the content of [`SERVER_ADDRESSES_PATH`].
-    #[doc(hidden)]
-    #[must_use]
     pub fn endpoints(&self, stored: &[IpAddr]) -> Vec<(String, u16)> {
         let Ok(url) = self.server.parse::<Uri>() else { return Vec::new() };
         // URLs put IPv6 addresses in brackets.

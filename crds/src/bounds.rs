@@ -30,13 +30,11 @@ pub struct Fitted {
 }
 
 /// Shortens or clamps the values in a host's status, so that the API server accepts it.
-#[must_use]
 pub fn host_status(status: &PveHostStatus) -> Fitted {
     fitted(status, &HOST)
 }
 
 /// Shortens or clamps the values in a cluster's status, so that the API server accepts it.
-#[must_use]
 pub fn cluster_status(status: &PveClusterStatus) -> Fitted {
     fitted(status, &CLUSTER)
 }

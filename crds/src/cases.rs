@@ -4,7 +4,6 @@
 pub mod extreme;
 mod full_spec;
 
-#[doc(hidden)]
 pub use full_spec::{full_spec, leaves, lost_outside_of_corosync};
 
 use std::fmt::Display;
@@ -81,7 +80,6 @@ pub fn listed(text: &str) -> Result<Vec<Value>, yaml::YamlError> {
 }
 
 /// Lists the fields that were removed or changed. Added fields are ignored.
-#[must_use]
 pub fn lost(before: &Value, now: &Value) -> Vec<String> {
     let at = |name: &dyn Display, lost: Vec<String>| {
         lost.into_iter().map(|rest| format!(".{name}{rest}")).collect::<Vec<_>>()
@@ -139,7 +137,6 @@ fn merged(base: &Value, patch: &Value) -> Value {
 }
 
 /// 64 nodes with names of full length and an address on each of 8 links.
-#[must_use]
 pub fn full_size() -> Value {
     let nodes: Vec<Value> = (1..=64)
         .map(|node| {

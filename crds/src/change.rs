@@ -92,7 +92,6 @@ pub struct PveChangeSpec {
 
 impl PveChange {
     /// The outcome, if the change has ended.
-    #[must_use]
     pub fn outcome(&self) -> Option<Outcome> {
         self.status.as_ref()?.outcome
     }

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// A setting that the spec has changed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ChangedSetting {
     /// Its path, such as `spec.links[1].priority`.
     #[schemars(length(min = 1, max = 128))]

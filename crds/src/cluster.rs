@@ -214,13 +214,11 @@ pub struct PveClusterSpec {
 
 impl PveClusterSpec {
     /// Whether the operator plans repairs.
-    #[must_use]
     pub fn plans_repairs(&self) -> bool {
         self.repairs.as_ref().is_none_or(|repairs| repairs.enabled)
     }
 
     /// How long a problem must last before it is announced. `None` if the agents send no notifications.
-    #[must_use]
     pub fn notification_delay_seconds(&self) -> Option<i32> {
         let stated = self.notifications.as_ref();
         let delay = stated.and_then(|it| it.delay_seconds);
@@ -230,13 +228,11 @@ impl PveClusterSpec {
     }
 
     /// The name of the `PveHost` that runs QNetd (the witness).
-    #[must_use]
     pub fn witness(&self) -> Option<&str> {
         self.quorum.as_ref().and_then(Quorum::witness)
     }
 
     /// The name of the `Secret` with the certificates for an external QNetd.
-    #[must_use]
     pub fn secret(&self) -> Option<&str> {
         self.quorum.as_ref().and_then(Quorum::secret)
     }
@@ -244,13 +240,11 @@ impl PveClusterSpec {
 
 impl PveCluster {
     /// The node for which the permission to go down is requested.
-    #[must_use]
     pub fn maintenance_request(&self) -> Option<&str> {
         self.annotations().get(NODE_ANNOTATION).map(String::as_str)
     }
 
     /// Names the work towards this generation. It changes with the next edit, and when that work is done.
-    #[must_use]
     pub fn disarm_token(&self, generation: i64) -> String {
         match self.status.as_ref().and_then(|status| status.met.as_ref()) {
             Some(met) => format!("{generation} after {} {}", met.generation, met.config_digest),
@@ -259,7 +253,6 @@ impl PveCluster {
     }
 
     /// Whether a change may disarm HA.
-    #[must_use]
     pub fn may_disarm(&self) -> bool {
         let token = self.disarm_token(self.metadata.generation.unwrap_or_default());
         self.spec.rollout.high_availability == HighAvailability::Disarm
@@ -267,32 +260,27 @@ impl PveCluster {
     }
 
     /// The state of the current maintenance.
-    #[must_use]
     pub fn maintenance(&self) -> Option<&Maintenance> {
         self.status.as_ref()?.maintenance.as_ref()
     }
 
     /// The settings that the operator has changed.
-    #[must_use]
     pub fn changed_settings(&self) -> &[ChangedSetting] {
         self.status.as_ref().map_or(&[], |status| &status.changed_settings)
     }
 
     /// The last spec that the cluster has matched.
-    #[must_use]
     pub fn met_spec(&self) -> Option<PveClusterSpec> {
         serde_json::from_str(self.status.as_ref()?.met.as_ref()?.spec.as_ref()?).ok()
     }
 
     /// The name that the cluster has in corosync.
-    #[must_use]
     pub fn effective_name(&self) -> String {
         self.spec.cluster_name.clone().unwrap_or_else(|| self.name_any())
     }
 
     /// The status, if the operator has written one. Until then the API server fills in a default
     /// with generation 0.
-    #[must_use]
     pub fn reported(&self) -> Option<&PveClusterStatus> {
         self.status.as_ref().filter(|status| status.observed_generation != Some(0))
     }
@@ -349,7 +337,6 @@ pub struct Node {
 
 impl Node {
     /// The name of this node's `PveHost`: `hostRef`, or the node name in lower case.
-    #[must_use]
     pub fn host(&self) -> String {
         match &self.host_ref {
             Some(host) => host.name.clone(),

@@ -88,7 +88,6 @@ pub mod reason {
     pub const PAGES: &[Page] = Reason::PAGES;
 
     /// Finds the help text for one of these reasons.
-    #[must_use]
     pub fn page(reason: &str) -> Option<&'static Page> {
         PAGES.iter().find(|page| page.reason == reason)
     }

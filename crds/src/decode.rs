@@ -41,14 +41,12 @@ pub struct Unreadable {
 /// A Kubernetes resource type whose objects can be decoded even if some fields are unreadable.
 pub trait Decode: Resource<DynamicType = ()> + DeserializeOwned {
     /// Placeholders for the required fields of the spec.
-    #[must_use]
     fn empty_spec() -> Value {
         json!({})
     }
 
     /// Decodes the whole object. The large kinds repeat this body, so that their decoder is
     /// compiled once, here, and not in every crate that uses them.
-    #[doc(hidden)]
     fn strict(json: &Value) -> Result<Self, FieldError> {
         serde_path_to_error::deserialize(json)
     }
@@ -98,7 +96,6 @@ impl<K: Decode> Decoded<K> {
     }
 
     /// The object, or its readable fields.
-    #[must_use]
     pub fn or_partial(self) -> K {
         self.0
     }

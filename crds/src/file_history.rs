@@ -9,7 +9,6 @@ pub const DEFAULT_MAX_AGE_DAYS: i32 = 30;
 /// The history of /etc/pve that each agent keeps on its own disk.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct FileHistory {
     /// Whether the agents record it. Defaults to true. Without it, they cannot find or restore
     /// lost writes. Switching it off deletes nothing.

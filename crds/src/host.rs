@@ -38,7 +38,6 @@ pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, Measure
 pub use lost_writes::{
     FileWritten, HistoryItem, IdleDatabase, LostWrite, UnsharedWrite, WriteConflict,
 };
-#[doc(hidden)]
 pub use memory::ClusterMemory;
 pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,
@@ -208,7 +207,6 @@ pub struct Absence {
 
 impl Absence {
     /// Whether the declaration has not expired at this time.
-    #[must_use]
     pub fn is_valid_at(&self, now: jiff::Timestamp) -> bool {
         self.until.as_ref().is_none_or(|end| now < end.0)
     }

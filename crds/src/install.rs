@@ -11,7 +11,6 @@ use serde_json::json;
 use crate::{PveChange, PveCluster, PveHost};
 
 /// All three CRDs.
-#[must_use]
 pub fn definitions() -> Vec<CustomResourceDefinition> {
     let mut reported = [PveCluster::crd(), PveHost::crd()];
     for status in reported.iter_mut().filter_map(status) {
@@ -59,7 +58,6 @@ fn make_atomic(part: &mut JSONSchemaProps) {
 }
 
 /// The name of this CRD's file in `crds/yaml`.
-#[must_use]
 pub fn file_name(definition: &CustomResourceDefinition) -> String {
     format!("{}.yaml", definition.spec.names.plural)
 }

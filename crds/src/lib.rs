@@ -10,7 +10,6 @@ pub mod cases;
 pub mod change;
 mod changed_setting;
 pub mod cluster;
-mod compat;
 pub mod condition;
 pub mod convert;
 pub mod decode;
@@ -24,7 +23,6 @@ pub mod problem;
 mod protection;
 pub mod reference;
 pub mod restore_detection;
-#[doc(hidden)]
 pub mod spec;
 mod transfer_type;
 pub mod trials;
@@ -32,8 +30,6 @@ pub mod yaml;
 
 pub use change::{PveChange, PveChangeSpec, PveChangeStatus};
 pub use cluster::{PveCluster, PveClusterSpec, PveClusterStatus};
-#[allow(deprecated, reason = "keeps the paths of the first release")]
-pub use compat::revision;
 pub use host::{PveHost, PveHostSpec, PveHostStatus};
 
 /// The API group of all three kinds.
@@ -55,7 +51,6 @@ pub const VERSION_ANNOTATION: &str = "pvecm.io/version";
 pub const LARGEST: i64 = (1 << 53) - 1;
 
 /// Truncates a message to the 1024 characters that the schemas allow.
-#[must_use]
 pub fn limited(message: &str) -> String {
     message.chars().take(1024).collect()
 }

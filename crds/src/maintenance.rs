@@ -2,7 +2,6 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
-use pvecm_core::reason::compat;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -18,15 +17,11 @@ pub const ALLOW_SHUTDOWN_ANNOTATION: &str = "pvecm.io/maintenance-allow-shutdown
 /// With the value `false`, the node's OSDs do not get Ceph's flag `noout`.
 pub const NOOUT_ANNOTATION: &str = "pvecm.io/maintenance-noout";
 /// The entries of `status.maintenance.missing`, separated by commas, without which the maintenance ends.
-#[doc(hidden)]
 pub const WITHOUT_ANNOTATION: &str = "pvecm.io/maintenance-without";
-/// The start of an agent's answer if Ceph objects. An operator of an earlier release looks for it.
-pub const CEPH_OBJECTS: &str = compat::CEPH_OBJECTS;
 
 /// The permission for one node to go down. The annotation `pvecm.io/maintenance=NODE` requests it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Maintenance {
     /// The node.
     #[schemars(length(max = 63))]
@@ -65,7 +60,6 @@ pub struct Maintenance {
 /// The guests and Ceph daemons that ran before a node went down.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RunningBefore {
     /// The IDs of the node's guests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -91,7 +85,6 @@ pub struct RunningBefore {
 /// What the agent of a node in maintenance does with Ceph.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct CephTask {
     /// Keep the flag `noout` on the node's OSDs, until they are up again after the maintenance.
     #[serde(default)]
@@ -104,7 +97,6 @@ pub struct CephTask {
 /// Ceph, as a node in maintenance sees it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct CephReport {
     /// Why Ceph cannot do without the node, or the call that has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -122,7 +114,6 @@ pub struct CephReport {
 
 /// The state of a node's maintenance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub enum MaintenanceState {
     /// The node must stay up for now.
     Refused,
@@ -140,7 +131,6 @@ pub enum MaintenanceState {
 
 /// What the operator asks the agent of a node in maintenance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub enum MaintenanceTask {
     /// Ask Ceph whether the node's services may stop.
     Check,
@@ -155,7 +145,6 @@ pub enum MaintenanceTask {
 /// An agent's answer to a task.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct MaintenanceAnswer {
     /// The task in `status.cluster.maintenance`.
     pub task: MaintenanceTask,
@@ -163,29 +152,25 @@ pub struct MaintenanceAnswer {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     pub obstacle: Option<String>,
-    /// Whether the obstacle is an objection of Ceph. An agent of an earlier release does not report it.
+    /// Whether the obstacle is an objection of Ceph.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ceph_objects: Option<bool>,
 }
 
 impl MaintenanceAnswer {
     /// The answer to a task.
-    #[must_use]
     pub fn new(task: MaintenanceTask, obstacle: Option<&str>) -> Self {
         Self { task, obstacle: obstacle.map(crate::limited), ceph_objects: None }
     }
 
     /// Whether only Ceph keeps the task from being done.
-    #[must_use]
     pub fn is_ceph_objection(&self) -> bool {
-        self.ceph_objects
-            .unwrap_or_else(|| self.obstacle.as_deref().is_some_and(compat::is_ceph_objection))
+        self.ceph_objects == Some(true)
     }
 }
 
 impl Maintenance {
     /// A request that has not been judged.
-    #[must_use]
     pub fn new(node: &str, moves_ha_guests: bool, since: Time) -> Self {
         let node = node.chars().take(63).collect();
         let state = MaintenanceState::Checking;
@@ -203,8 +188,6 @@ impl Maintenance {
     }
 
     /// Whether the request was withdrawn, and the operator waits for the node.
-    #[doc(hidden)]
-    #[must_use]
     pub const fn is_returning(&self) -> bool {
         matches!(self.state, MaintenanceState::Returning | MaintenanceState::Overdue)
     }
@@ -218,7 +201,6 @@ impl Maintenance {
     }
 
     /// What the node's agent has to do in this state.
-    #[must_use]
     pub const fn task(&self) -> Option<MaintenanceTask> {
         Some(match self.state {
             MaintenanceState::Refused | MaintenanceState::Checking => MaintenanceTask::Check,

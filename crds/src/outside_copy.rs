@@ -10,7 +10,6 @@ pub const DEFAULT_KEEP_DAILY: i32 = 30;
 /// Where the copies go, and who can read them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct OutsideCopy {
     /// `false` ends the copies. Removing this section does not: the nodes then keep its last settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -32,13 +31,11 @@ pub struct OutsideCopy {
 
 impl OutsideCopy {
     /// Whether these settings end the copies.
-    #[must_use]
     pub fn is_ended(&self) -> bool {
         self.enabled == Some(false)
     }
 
     /// The settings as the nodes store and report them.
-    #[must_use]
     pub fn on_nodes(&self) -> Self {
         Self { enabled: None, ..self.clone() }
     }
@@ -47,7 +44,6 @@ impl OutsideCopy {
 /// What a node knows about the outside copy of its cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct KnownCopy {
     /// The present settings, or the last ones of a disabled copy.
     pub settings: OutsideCopy,
@@ -69,7 +65,6 @@ pub struct KnownCopy {
 /// The last attempt to bring the copy up to date.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct OutsideCopyStatus {
     /// The storage of that attempt.
     #[schemars(length(max = 64))]
@@ -92,7 +87,6 @@ pub struct OutsideCopyStatus {
 
 impl OutsideCopyStatus {
     /// Whether the attempt had this storage and recipient.
-    #[must_use]
     pub fn is_for(&self, copy: &OutsideCopy) -> bool {
         self.storage == copy.storage && self.recipient == copy.recipient
     }

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 /// Something that is wrong, with one next step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Problem {
     /// The kind of problem, such as `NodeOffline`. A code never changes, and later versions add more.
     #[schemars(length(min = 1, max = 64))]
@@ -68,7 +67,6 @@ pub struct Problem {
 
 /// An event that has led to a reboot, or a remark on those events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[non_exhaustive]
 pub struct TimelineEntry {
     /// The node's local time, such as `03:12:20`. Absent for a remark.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -82,7 +80,6 @@ pub struct TimelineEntry {
 /// A part of a problem's next step. Without a command, it is work that its text describes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ProblemStep {
     /// What has to hold first: `Quorum`, `NoRunningChange`, or `WritableDisk` on the problem's node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -124,13 +121,11 @@ impl Problem {
     pub const HISTORY_SECS: i64 = 30 * 86_400;
 
     /// Whether something does not work, which is not so for a risk.
-    #[must_use]
     pub fn is_fault(&self) -> bool {
         self.severity != Severity::Risk
     }
 
     /// Whether it tells of a reboot in the past.
-    #[must_use]
     pub fn is_event(&self) -> bool {
         Code::named(&self.code).is_event()
     }
@@ -138,7 +133,6 @@ impl Problem {
 
 /// A kind of warning or risk that the administrator wants to live with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[non_exhaustive]
 pub struct AcceptedProblem {
     /// The problem's code, such as `SshStopped`.
     #[schemars(length(min = 1, max = 64))]
@@ -155,15 +149,11 @@ pub struct AcceptedProblem {
 
 impl AcceptedProblem {
     /// Whether it has dismissed a reboot that would no longer be listed anyway.
-    #[doc(hidden)]
-    #[must_use]
     pub fn has_expired(&self, now: Timestamp) -> bool {
         self.at.as_ref().is_some_and(|Time(at)| now.as_second() - at.as_second() > LISTED_SECS)
     }
 
     /// The command that lists the problem again, without the program's name.
-    #[doc(hidden)]
-    #[must_use]
     pub fn withdrawal(&self, cluster: &str, namespace: &str) -> String {
         let node = self.node.as_ref().map(|node| format!(" --node {node}")).unwrap_or_default();
         format!("accept {}{node} --withdraw --in {cluster} -n {namespace}", self.code)

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 /// The results of one function from one node to the others.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct TrialRow {
     /// `Proxy`: the web interface's TLS handshake with port 8006. `Login`: root's SSH login at the
     /// management address. `Transfer`: that login on the network for migration or replication.
@@ -38,7 +37,6 @@ pub struct TrialRow {
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
-#[non_exhaustive]
 pub enum TrialFunction {
     /// The web interface's TLS handshake with port 8006.
     Proxy,
@@ -50,8 +48,6 @@ pub enum TrialFunction {
 
 impl TrialRow {
     /// The rows of a node. With an empty report, every result is unknown.
-    #[doc(hidden)]
-    #[must_use]
     pub fn of_node(own: &str, config: &Config, report: &Report) -> Vec<Self> {
         let mut rows = Vec::new();
         for (tried, function) in [
@@ -93,19 +89,16 @@ impl TrialRow {
 }
 
 /// Rows in the words that every screen uses.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub struct TrialTable<'a>(pub &'a [TrialRow]);
 
 impl TrialTable<'_> {
     /// Whether an entry has no current result.
-    #[must_use]
     pub fn has_unknown(self) -> bool {
         self.0.iter().any(|row| !row.unknown.is_empty())
     }
 
     /// Such as `10 passed, 2 failed`. `None` if no node runs trials.
-    #[must_use]
     pub fn summary(self) -> Option<String> {
         self.0.first()?;
         let mut summary = format!("{} passed", self.0.iter().map(|row| row.passed).sum::<i32>());
@@ -120,7 +113,6 @@ impl TrialTable<'_> {
     }
 
     /// One line for each function and set of nodes at which it fails.
-    #[must_use]
     pub fn failures(self) -> Vec<String> {
         let mut origins: BTreeMap<(TrialFunction, &[String]), Vec<&str>> = BTreeMap::new();
         for row in self.0.iter().filter(|row| !row.failed.is_empty()) {

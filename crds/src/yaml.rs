@@ -32,7 +32,6 @@ pub fn write<T: Serialize>(value: &T) -> Result<String, YamlError> {
 
 /// Escapes the characters in a JSON document that YAML refuses or reads as line breaks. The API
 /// server parses the body of a server-side apply as YAML.
-#[must_use]
 pub fn escape_json(json: &[u8]) -> Vec<u8> {
     let mut escaped = String::with_capacity(json.len());
     for char in String::from_utf8_lossy(json).chars() {

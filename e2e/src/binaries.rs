@@ -42,7 +42,6 @@ pub fn image() -> Result<PathBuf> {
 }
 
 /// Returns the name of the image's archive.
-#[must_use]
 pub fn image_file_name() -> String {
     format!("pvecm-operator_{}_{ARCHITECTURE}.tar", env!("CARGO_PKG_VERSION"))
 }

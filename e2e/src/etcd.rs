@@ -26,7 +26,6 @@ pub struct Etcd<'lab> {
 
 impl<'lab> Etcd<'lab> {
     /// Creates a handle without connecting.
-    #[must_use]
     pub fn new(supervisor: &'lab Supervisor, pki: Pki) -> Self {
         Self { supervisor, pki }
     }

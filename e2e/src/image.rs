@@ -82,14 +82,12 @@ impl Image {
 
     /// Returns the environment variables through which a pod finds the API server, here by DNS
     /// name.
-    #[must_use]
     pub fn service() -> [(String, String); 2] {
         [("HOST", SERVER), ("PORT", "6443")]
             .map(|(what, value)| (format!("KUBERNETES_SERVICE_{what}"), value.to_owned()))
     }
 
     /// Returns the command line that runs the image with these arguments.
-    #[must_use]
     pub fn command(&self, arguments: &[String]) -> Vec<String> {
         let root = self.root.display().to_string();
         ["unshare", "--mount", "sh", "-c", CONTAINER, "sh", &root, &self.user, &self.entrypoint]

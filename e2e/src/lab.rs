@@ -117,25 +117,21 @@ impl Lab {
     }
 
     /// The options that the lab was started with.
-    #[must_use]
     pub fn options(&self) -> &Options {
         &self.options
     }
 
     /// The lab's directory, with `logs/` in it.
-    #[must_use]
     pub fn state(&self) -> &StateDir {
         &self.state
     }
 
     /// The lab's supervisor.
-    #[must_use]
     pub fn supervisor(&self) -> &Supervisor {
         &self.supervisor
     }
 
     /// All hosts, the witnesses last.
-    #[must_use]
     pub fn hosts(&self) -> Vec<Host<'_>> {
         let handle = |machine| Host::new(&self.state, &self.supervisor, machine);
         self.machines.iter().map(handle).collect()

@@ -33,7 +33,6 @@ impl Network {
     pub const ALL: [Self; 4] = [Self::Mgmt, Self::Net0, Self::Net1, Self::Net2];
 
     /// The NIC's name.
-    #[must_use]
     pub fn name(self) -> &'static str {
         match self {
             Self::Mgmt => "mgmt",
@@ -44,7 +43,6 @@ impl Network {
     }
 
     /// The address of the host with this number.
-    #[must_use]
     pub fn address(self, number: u8) -> String {
         let second = match self {
             Self::Mgmt => 49,

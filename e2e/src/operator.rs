@@ -31,7 +31,6 @@ pub struct Operator<'lab> {
 
 impl<'lab> Operator<'lab> {
     /// Creates a handle without starting anything.
-    #[must_use]
     pub fn new(
         lab: &'lab StateDir,
         supervisor: &'lab Supervisor,
@@ -98,7 +97,6 @@ impl<'lab> Operator<'lab> {
     }
 
     /// Returns a pod's listen address in the lab's control network.
-    #[must_use]
     pub fn address(pod: u16) -> String {
         format!("127.0.0.1:{}", port(pod))
     }
@@ -148,7 +146,6 @@ impl<'lab> Operator<'lab> {
 }
 
 /// The root of this repository.
-#[must_use]
 pub fn repository() -> PathBuf {
     let mut root = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
     root.pop();

@@ -31,40 +31,29 @@ impl Previous {
     }
 
     /// The operator.
-    #[must_use]
     pub fn operator(&self) -> PathBuf {
         self.directory.join("pvecm-operator")
     }
 
     /// The agent's package.
-    #[must_use]
     pub fn package(&self) -> PathBuf {
         self.directory.join("pvecm-agent.deb")
     }
 
     /// The standalone server's package.
-    #[must_use]
     pub fn server_package(&self) -> PathBuf {
         self.directory.join("pvecm-server.deb")
     }
 
     /// The previous release's kubectl plugin, which enrols the hosts that run its agent.
-    #[must_use]
     pub fn plugin(&self) -> PathBuf {
         self.directory.join("kubectl-pvecm")
     }
 
     /// The chart, including the CRDs.
-    #[must_use]
     pub fn chart() -> PathBuf {
-        released_chart(&COMMIT[..8])
+        repository().join(format!("e2e/previous/{}.tgz", &COMMIT[..8]))
     }
-}
-
-/// The chart of a release, including the CRDs.
-#[must_use]
-pub fn released_chart(release: &str) -> PathBuf {
-    repository().join(format!("e2e/previous/{release}.tgz"))
 }
 
 const PROGRAMS: [&str; 2] = ["pvecm-operator", "kubectl-pvecm"];

@@ -88,32 +88,27 @@ impl Record {
     }
 
     /// Returns the intervals in which the host was not quorate or had no connection to corosync.
-    #[must_use]
     pub fn quorum_gaps(&self, from_ms: u64, to_ms: u64) -> Vec<Gap> {
         Timeline::new(&self.lines, to_ms, quorate).gaps(from_ms, to_ms)
     }
 
     /// Returns the intervals in which /etc/pve was not writable.
-    #[must_use]
     pub fn read_only_gaps(&self, from_ms: u64, to_ms: u64) -> Vec<Gap> {
         Timeline::new(&self.lines, to_ms, writable).gaps(from_ms, to_ms)
     }
 
     /// Returns the first time at or after `at_ms` at which the host was quorate.
-    #[must_use]
     pub fn first_quorate_after(&self, at_ms: u64) -> Option<u64> {
         Timeline::new(&self.lines, at_ms, quorate).first_good(at_ms)
     }
 
     /// Returns the first time at or after `at_ms` at which /etc/pve was writable.
-    #[must_use]
     pub fn first_writable_after(&self, at_ms: u64) -> Option<u64> {
         Timeline::new(&self.lines, at_ms, writable).first_good(at_ms)
     }
 
     /// Returns the changes of the ring or the members in the window. The first membership that the
     /// host observes counts as a change. Observing the same one after a reconnect does not.
-    #[must_use]
     pub fn membership_changes(&self, from_ms: u64, to_ms: u64) -> Vec<MembershipChange> {
         let mut known = None;
         let mut changes = Vec::new();
@@ -137,7 +132,6 @@ impl Record {
 
     /// Returns the changes of `config_version` in the window, for the host itself and for each
     /// member as the host observes it.
-    #[must_use]
     pub fn config_versions(&self, from_ms: u64, to_ms: u64) -> Vec<VersionChange> {
         let mut known: BTreeMap<Option<u32>, u64> = BTreeMap::new();
         let mut changes = Vec::new();

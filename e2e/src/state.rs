@@ -47,25 +47,21 @@ impl StateDir {
     }
 
     /// The lab's name.
-    #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }
 
     /// The directory itself.
-    #[must_use]
     pub fn path(&self) -> PathBuf {
         self.path.clone()
     }
 
     /// The path of a file or directory in the lab's state directory.
-    #[must_use]
     pub fn join(&self, below: impl AsRef<Path>) -> PathBuf {
         self.path().join(below)
     }
 
     /// The log file of one of the lab's processes.
-    #[must_use]
     pub fn log(&self, process: &str) -> PathBuf {
         self.join("logs").join(format!("{process}.log"))
     }
@@ -79,7 +75,6 @@ impl StateDir {
     }
 
     /// Whether a supervisor runs this lab.
-    #[must_use]
     pub fn is_alive(&self) -> bool {
         let Ok(file) = File::open(self.join("alive")) else { return false };
         Flock::lock(file, FlockArg::LockExclusiveNonblock).is_err()
@@ -91,13 +86,11 @@ impl StateDir {
     }
 
     /// Whether [`Self::keep`] has marked the directory.
-    #[must_use]
     pub fn is_kept(&self) -> bool {
         self.join("kept").exists()
     }
 
     /// The cgroup of one host in every hierarchy that systemd uses.
-    #[must_use]
     pub fn host_cgroups(&self, host: &str) -> Vec<PathBuf> {
         self.cgroups().into_iter().map(|dir| dir.join(host)).collect()
     }

@@ -49,7 +49,6 @@ static SCHEMAS: LazyLock<BTreeMap<String, Value>> = LazyLock::new(|| {
 });
 
 /// The seeds of a property test: `0..default`, or as many as `PVECM_EXTREME_SEEDS` says.
-#[must_use]
 pub fn seeds(default: u64) -> std::ops::Range<u64> {
     let count = std::env::var("PVECM_EXTREME_SEEDS").ok().and_then(|count| count.parse().ok());
     0..count.unwrap_or(default)

@@ -9,14 +9,12 @@ use crate::spec::fields::{self, Home};
 use crate::spec::values::list_key;
 
 /// A spec in which no field has its default. The validation rules would refuse this combination.
-#[must_use]
 #[expect(clippy::expect_used, clippy::missing_panics_doc, reason = "a test reads this constant")]
 pub fn full_spec() -> PveClusterSpec {
     crate::yaml::read(include_str!("full_spec.yaml")).expect("the file is a spec")
 }
 
 /// The values in a spec by their paths. A list without keys is one value.
-#[must_use]
 pub fn leaves(spec: &Value) -> BTreeMap<String, Value> {
     let mut found = BTreeMap::new();
     add_leaves("spec", spec, &mut found);
@@ -41,7 +39,6 @@ fn add_leaves(path: &str, value: &Value, found: &mut BTreeMap<String, Value>) {
 }
 
 /// The fields of [`full_spec`] that this spec has changed or lost, although corosync.conf does not have them.
-#[must_use]
 pub fn lost_outside_of_corosync(spec: &Value) -> Vec<String> {
     let now = leaves(spec);
     let mut lost = leaves(&json!(full_spec()));

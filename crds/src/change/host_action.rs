@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// An edit of the host's addresses or its name. A host refuses it unless it allows host edits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostAction {
     /// The edit.
     pub edit: HostEdit,
@@ -17,7 +16,6 @@ pub struct HostAction {
 /// An edit of a host. Exactly one field is set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
-#[non_exhaustive]
 pub enum HostEdit {
     /// Give an interface an address, unless it has it.
     AddAddress {

@@ -35,13 +35,11 @@ pub struct Plan {
 
 impl Plan {
     /// Distinguishes this plan from another one with the same change number.
-    #[must_use]
     pub fn digest(&self) -> Digest {
         Digest::of(&serde_json::to_vec(self).expect("a plan has only numbers, strings and lists"))
     }
 
     /// Whether the plan adds a link while the existing ones fail.
-    #[must_use]
     pub fn adds_rescue_link(&self) -> bool {
         let hosts = self.stages.iter().flat_map(|stage| &stage.actions);
         hosts.flat_map(|host| &host.actions).any(|action| *action == Action::AddRescueLink {})
@@ -49,7 +47,6 @@ impl Plan {
 
     /// Whether the hosts only check the new corosync.conf before the last stage, which they run
     /// without quorum.
-    #[must_use]
     pub fn reconnects(&self) -> bool {
         let hosts = self.stages.iter().flat_map(|stage| &stage.actions);
         let reunite = Action::Repair(RepairAction::Reunite {});

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// An action of a repair. Exactly one field is set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
-#[non_exhaustive]
 pub enum RepairAction {
     /// Restart pve-cluster.
     RestartPmxcfs {},
@@ -69,7 +68,6 @@ pub enum RepairAction {
 
 /// A node whose name has to resolve to another address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct MovedName {
     /// The node's name.
     #[schemars(length(min = 1, max = 63))]

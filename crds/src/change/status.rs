@@ -137,7 +137,6 @@ pub enum Outcome {
 
 impl PveChangeStatus {
     /// Returns a host's reason, if it has voted to roll this stage back and has not finished.
-    #[must_use]
     pub fn rollback_vote(&self, host: &str, stage: i32) -> Option<&str> {
         let own = self.hosts.iter().find(|it| it.host == host && it.stage == stage)?;
         let result = pvecm_core::change::StageResult::from(own.result);

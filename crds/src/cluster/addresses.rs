@@ -8,7 +8,6 @@ use super::rules;
 /// A network in which every node is to have an address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostNetwork {
     /// The network in CIDR form. A node without an address in it gets one with the host part of its
     /// management address.
@@ -28,7 +27,6 @@ pub struct HostNetwork {
 /// How one node differs from an entry of `networks`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct NodeInterface {
     /// The `network` of that entry.
     #[schemars(length(min = 1, max = 43))]
@@ -46,7 +44,6 @@ pub struct NodeInterface {
 /// The network of the addresses that the nodes' names resolve to.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Management {
     /// The network in CIDR form. A node outside it moves there, and keeps its interface and the host
     /// part of its address. Not managed if unset.

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// Notifications about the cluster's problems.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Notifications {
     /// Whether the agents send them.
     #[serde(default = "crate::protection::is_on_by_default")]

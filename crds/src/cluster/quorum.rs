@@ -19,14 +19,12 @@ pub struct Quorum {
 
 impl Quorum {
     /// The name of the `PveHost` that runs QNetd (the witness).
-    #[must_use]
     pub fn witness(&self) -> Option<&str> {
         let device = self.device.as_ref().filter(|device| device.kind == DeviceType::Managed)?;
         device.host_ref.as_ref().map(|host| host.name.as_str())
     }
 
     /// The name of the `Secret` with the certificates for an external QNetd.
-    #[must_use]
     pub fn secret(&self) -> Option<&str> {
         let device = self.device.as_ref().filter(|device| device.kind == DeviceType::External)?;
         device.certificates_secret_ref.as_ref().map(|secret| secret.name.as_str())

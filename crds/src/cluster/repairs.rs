@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// The repairs of the cluster's problems.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Repairs {
     /// Whether the operator plans them. Each is a `PveChange` that waits for approval.
     #[serde(default = "crate::protection::is_on_by_default")]

@@ -113,7 +113,6 @@ pub enum Removal {
 /// `Keep`: the hosts keep its value, and `status.problems` names it. Only an explicit `Revert` also covers
 /// the settings that were kept earlier.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub enum RemovedSettings {
     /// The hosts keep its value.
     Keep,

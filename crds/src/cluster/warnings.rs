@@ -10,8 +10,6 @@ use crate::problem::AcceptedProblem;
 impl PveClusterSpec {
     /// The entries that are valid but probably mistaken. Each field's path has list indexes, as in
     /// the API server's errors.
-    #[doc(hidden)]
-    #[must_use]
     pub fn warnings(&self) -> Vec<InvalidSpec> {
         let mut warnings = Vec::new();
         let mut warn = |field: String, message: Option<String>| {
@@ -35,8 +33,6 @@ impl PveClusterSpec {
 
     /// The entries of `acceptedProblems` and `acceptedRisks` that can hide something.
     /// [`Self::warnings`] names the others.
-    #[doc(hidden)]
-    #[must_use]
     pub fn accepted(&self) -> Vec<AcceptedProblem> {
         let risks = self.accepted_risks.iter();
         let risks = risks.filter(|code| Code::named(code).severity() == Severity::Risk);

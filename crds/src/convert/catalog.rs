@@ -12,12 +12,10 @@ const MOST_SETTINGS: usize = 128;
 const MOST_GUESTS: usize = 4096;
 
 /// The catalog that a host reports, and the losses that its spec accepts.
-#[must_use]
 pub fn host_catalog(host: &PveHost) -> core::HostCatalog {
     let report = match host.status.as_ref().and_then(|status| status.catalog.as_ref()) {
-        None => CatalogReport::Unsupported,
         Some(HostCatalog { error: Some(error), .. }) => CatalogReport::Unreadable(error.clone()),
-        Some(HostCatalog { complete: false, .. }) => CatalogReport::Pending,
+        None | Some(HostCatalog { complete: false, .. }) => CatalogReport::Pending,
         Some(reported) => CatalogReport::Read(catalog_to_core(reported)),
     };
     core::HostCatalog::new(report, host.spec.accepted_losses.iter().cloned().collect())
@@ -31,17 +29,16 @@ fn catalog_to_core(reported: &HostCatalog) -> Catalog {
     let entry = |CatalogGuests { name, guests }: &CatalogGuests| {
         (name.clone(), guests.iter().filter_map(|id| u32::try_from(*id).ok()).collect())
     };
-    let mut catalog = Catalog::default();
-    catalog.definitions = reported.definitions.iter().map(definition).collect();
-    catalog.uses = reported.uses.iter().map(entry).collect();
-    catalog.stale = reported.stale.iter().map(entry).collect();
-    catalog.unimported.clone_from(&reported.unimported);
-    catalog
+    Catalog {
+        definitions: reported.definitions.iter().map(definition).collect(),
+        uses: reported.uses.iter().map(entry).collect(),
+        stale: reported.stale.iter().map(entry).collect(),
+        unimported: reported.unimported.clone(),
+    }
 }
 
 impl HostCatalog {
     /// The report of an agent that could not read the files.
-    #[must_use]
     pub fn failed(error: &str) -> Self {
         Self { error: Some(crate::limited(error)), ..Self::default() }
     }
@@ -109,6 +106,6 @@ mod tests {
         catalog.uses.insert("alias/more".to_owned(), BTreeSet::new());
         assert!(matches!(reported(Some((&catalog).into())), CatalogReport::Unreadable(_)));
         assert_eq!(reported(Some(HostCatalog::default())), CatalogReport::Pending);
-        assert_eq!(reported(None), CatalogReport::Unsupported);
+        assert_eq!(reported(None), CatalogReport::Pending);
     }
 }

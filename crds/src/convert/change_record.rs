@@ -100,7 +100,6 @@ pub(super) fn plan_identities(
 
 impl PveChange {
     /// What its plan achieves. `None` if the plan is invalid.
-    #[must_use]
     pub fn plan_identity(&self) -> Option<PlanIdentity> {
         let (_, stages) = plan_stages(&self.spec.plan).ok()?;
         Some(PlanIdentity::of(&stages))

@@ -34,7 +34,6 @@ pub struct Claims<'a> {
 
 impl<'a> Claims<'a> {
     /// `config_digest` names the corosync.conf that the hosts need not report.
-    #[must_use]
     pub fn new<'h>(
         cluster: &PveCluster,
         hosts: impl Iterator<Item = &'h PveHost>,
@@ -81,14 +80,12 @@ impl<'a> Claims<'a> {
     }
 
     /// Adds the question that the hosts answer before a move or a rename.
-    #[must_use]
     pub fn with_rehearsal(mut self, situation: Option<Situation<'_>>) -> Self {
         self.common.rehearsal = situation.and_then(Situation::intent).as_ref().map(Into::into);
         self
     }
 
     /// The claim that this host should have.
-    #[must_use]
     pub fn of(&self, host: &HostName) -> HostCluster {
         HostCluster {
             removed_as_dead: self.was_dead(host),

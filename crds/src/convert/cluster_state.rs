@@ -13,12 +13,9 @@ use pvecm_core::rollout::{
     ClusterRecord, ConfirmedStage, Deletion, HostRecord, ManagedCluster, OpenChange, SecretOffer,
     Witness, WitnessEntry,
 };
-use pvecm_core::situation::desired::DesiredCluster;
-use pvecm_core::situation::host_setup::HostSetup;
 use pvecm_core::situation::observed::{Claim, ObservedCluster};
 use pvecm_core::situation::qdevice::SecretView;
 
-use super::catalog::host_catalog;
 use super::change_record::{change_record, plan_identities};
 use super::changed_settings::{ChangedSettings, Recollection};
 use super::claim::Claims;
@@ -90,13 +87,11 @@ pub struct WitnessObject<'a> {
 
 impl ClusterObjects<'_> {
     /// The input of a decision. `open` is the result of [`super::open_change`] for these objects.
-    #[must_use]
     pub fn managed_cluster(&self, open: Option<OpenChange>) -> ManagedCluster {
         self.managed_cluster_and_settings(open).0
     }
 
     /// Like [`Self::managed_cluster`], with the changed settings whose reverts it includes.
-    #[must_use]
     pub fn managed_cluster_and_settings(
         &self,
         open: Option<OpenChange>,
@@ -105,30 +100,28 @@ impl ClusterObjects<'_> {
         let active = observed.file_in_force().map(|file| file.digest.to_string());
         let is_stored =
             |digest: &String| texts(self.changes.iter().copied()).contains_key(digest.as_str());
-        let catalog = |host: &HostObject<'_>| (host.name.clone(), host_catalog(host.object));
-        let named = self.hosts.iter().map(|host| (host.name, host.object));
-        let health = |host: &HostObject<'_>| {
-            Some((host.name.clone(), host_health(host.object.status.as_ref()?)))
-        };
-        let mut state = ManagedCluster::default();
-        self.namespace.clone_into(&mut state.namespace);
-        state.cluster = self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters));
-        state.witnesses = witnesses;
-        state.changes = self.changes.iter().map(|it| change_record(it, self.cluster)).collect();
-        state.plan_identities = plan_identities(&self.changes, self.cluster);
-        state.known_digest = active.filter(is_stored);
-        state.outcome_age = self.outcome_age;
-        state.awaits_heartbeats = self.awaits_heartbeats;
-        state.health = self.hosts.iter().filter_map(health).collect();
         let connected = self.witnesses.iter().filter(|witness| witness.connected);
         let reports = connected.filter_map(|witness| witness.object.status.as_ref());
-        state.witness_warnings = reports.flat_map(|it| host_health(it).warnings).collect();
-        state.catalogs = self.hosts.iter().map(catalog).collect();
-        state.symptoms = self.cluster.and_then(|cluster| symptoms(cluster, named));
-        state.setup = state.desired().and_then(|spec| self.host_setup(spec)).unwrap_or_default();
-        state.unconfirmed_removals = unconfirmed_removals(&self.changes);
-        state.open = open;
-        state.observed = observed;
+        let record = self.cluster.map(|cluster| cluster_record(cluster, &self.other_clusters));
+        let valid = record.as_ref().and_then(|record| record.desired.as_ref().ok());
+        let setup = self.cluster.zip(valid).map(|(it, valid)| host_setup(&it.spec, &valid.nodes));
+        let mut state = ManagedCluster {
+            namespace: self.namespace.to_owned(),
+            setup: setup.and_then(Result::ok).unwrap_or_default(),
+            cluster: record,
+            witnesses,
+            changes: self.changes.iter().map(|it| change_record(it, self.cluster)).collect(),
+            plan_identities: plan_identities(&self.changes, self.cluster),
+            known_digest: active.filter(is_stored),
+            outcome_age: self.outcome_age,
+            awaits_heartbeats: self.awaits_heartbeats,
+            witness_warnings: reports.flat_map(|it| host_health(it).warnings).collect(),
+            symptoms: self.cluster.and_then(symptoms),
+            unconfirmed_removals: unconfirmed_removals(&self.changes),
+            open,
+            observed,
+            ..ManagedCluster::default()
+        };
         let mut settings = ChangedSettings::default();
         if let Some(cluster) = self.cluster {
             let hosts: Vec<_> = self.hosts.iter().map(|host| host.object).collect();
@@ -151,24 +144,6 @@ impl ClusterObjects<'_> {
         (state, settings)
     }
 
-    /// [`Self::managed_cluster`] as the type of earlier releases.
-    #[deprecated(note = "use `managed_cluster`")]
-    #[expect(deprecated, reason = "keeps a released signature")]
-    #[must_use]
-    pub fn state(&self, open: Option<OpenChange>) -> pvecm_core::rollout::ClusterState {
-        self.managed_cluster(open).into()
-    }
-
-    /// The hosts' addresses and names of a valid spec.
-    fn host_setup(&self, desired: &DesiredCluster) -> Option<HostSetup> {
-        let mut setup = host_setup(&self.cluster?.spec, &desired.nodes).ok()?;
-        let settings = |host: &HostObject<'_>| {
-            Some((host.name.clone(), host.object.status.as_ref()?.settings.as_ref()?.into()))
-        };
-        setup.settings = self.hosts.iter().filter_map(settings).collect();
-        Some(setup)
-    }
-
     /// The object of the host with this node name, if its report is current.
     fn current_host(&self, state: &ManagedCluster, node: &str) -> Option<&PveHost> {
         let situation = state.situation_of_hosts();
@@ -178,7 +153,6 @@ impl ClusterObjects<'_> {
     }
 
     /// Only the planner's input.
-    #[must_use]
     pub fn observed(&self) -> ObservedCluster {
         self.views().0
     }
@@ -275,7 +249,6 @@ fn confirmed_stage(applied: &AppliedStage) -> Option<ConfirmedStage> {
 }
 
 /// A witness's entry for the name that this cluster has in corosync.conf, whoever registered it.
-#[must_use]
 pub fn witness_entry<'a>(witness: &'a PveHost, cluster: &PveCluster) -> Option<&'a ServedCluster> {
     let name = cluster.effective_name();
     witness.status.as_ref()?.clusters.iter().find(|entry| entry.cluster_name == name)

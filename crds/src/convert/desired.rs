@@ -63,7 +63,6 @@ pub fn desired(cluster: &PveCluster) -> Result<DesiredCluster, InvalidSpec> {
 }
 
 /// Whether the object is being deleted with the deletion policy `Dissolve`.
-#[must_use]
 pub fn dissolves(cluster: &PveCluster) -> bool {
     let is_deleted = cluster.metadata.deletion_timestamp.is_some();
     is_deleted && cluster.spec.deletion_policy == DeletionPolicy::Dissolve

@@ -14,14 +14,12 @@ use crate::host::{
 
 impl HostHealth {
     /// Adds the findings of the history. Further lost writes follow when the first ones are settled.
-    #[doc(hidden)]
     pub fn add_history(&mut self, report: &HistoryReport) {
         self.lost_writes = report.lost.iter().take(256).map(lost_write_to_api).collect();
         self.database = report.database.as_ref().map(database_to_api);
     }
 
     /// Marks the lost writes that had moved a guest, or had deleted a guest or a file.
-    #[doc(hidden)]
     pub fn add_loss_details(&mut self, details: &LossDetails) {
         for write in &mut self.lost_writes {
             match details.removals.get(&write.id) {
@@ -33,7 +31,6 @@ impl HostHealth {
     }
 }
 
-#[doc(hidden)]
 impl From<&Event> for GuestChange {
     fn from(event: &Event) -> Self {
         let short = |text: &String| text.chars().take(64).collect();

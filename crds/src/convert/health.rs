@@ -9,7 +9,7 @@ use pvecm_core::health::{self, Code, Effect, Outages, PathTest, Subject};
 use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Large;
 use pvecm_core::pve::tasks::LongTask;
-use pvecm_core::reason::{self as advice, Means, STEP, compat};
+use pvecm_core::reason::{self as advice, Means, STEP};
 
 use super::file_history::{database_to_core, lost_write_to_core, offer_to_core, removal_to_core};
 use super::guest_table::{guest_report, ids_to_core};
@@ -69,12 +69,10 @@ impl From<&TimelineEntry> for advice::TimelineEntry {
 }
 
 impl Problem {
-    /// The timeline of a reboot, whichever release has found it.
-    #[doc(hidden)]
-    #[must_use]
+    /// The timeline of a reboot. Without one, each line of the evidence is a remark.
     pub fn timeline_entries(&self) -> Vec<advice::TimelineEntry> {
         if self.timeline.is_empty() {
-            return compat::timeline(self.evidence.lines());
+            return self.evidence.lines().map(advice::TimelineEntry::remark).collect();
         }
         self.timeline.iter().map(Into::into).collect()
     }
@@ -110,7 +108,6 @@ fn path(number: i32, node_id: i64) -> Option<(LinkNumber, NodeId)> {
 }
 
 /// A host's input for the health checks. Invalid entries are skipped, because they only feed advice.
-#[must_use]
 pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     let mut health = health::HostHealth::default();
     let degraded = status.link_faults.iter().filter(|it| it.class != LinkClass::Broken);
@@ -165,14 +162,13 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     health
 }
 
-pub(super) fn newest_guests(reported: &HostHealth) -> Option<BTreeMap<u32, i64>> {
+fn newest_guests(reported: &HostHealth) -> Option<BTreeMap<u32, i64>> {
     let guests = reported.newest_guests.as_ref()?.iter();
     Some(guests.filter_map(|it| Some((it.id.try_into().ok()?, it.written_seconds))).collect())
 }
 
 impl HostHealth {
     /// The report of these findings and tests.
-    #[must_use]
     pub fn new(
         findings: &[health::Problem],
         tests: &BTreeMap<(LinkNumber, NodeId), PathTest>,
@@ -202,8 +198,6 @@ impl HostHealth {
 
 impl PveClusterStatus {
     /// The node that has the permission to be down.
-    #[doc(hidden)]
-    #[must_use]
     pub fn excused_node(&self) -> Option<&str> {
         let held = self.maintenance.as_ref()?;
         matches!(held.state, MaintenanceState::Granted | MaintenanceState::Returning)
@@ -211,8 +205,6 @@ impl PveClusterStatus {
     }
 
     /// Whether a problem only says that this node is down.
-    #[doc(hidden)]
-    #[must_use]
     pub fn is_planned(&self, problem: &Problem) -> bool {
         let code = Code::named(&problem.code);
         let is_down = matches!(code.effect(), Effect::Absence | Effect::Files)
@@ -225,8 +217,6 @@ impl PveClusterStatus {
 
 impl PveCluster {
     /// The time until the permission to go down has been held for too long. `None` if no node has it.
-    #[doc(hidden)]
-    #[must_use]
     pub fn maintenance_time_left(&self, now: Timestamp) -> Option<Duration> {
         let held = self.maintenance()?;
         let left = held.since.0.as_second() + LONGEST_MAINTENANCE_SECS - now.as_second();
@@ -236,14 +226,11 @@ impl PveCluster {
 
     /// The problem of a permission that is held for too long, or after which something is not back. The
     /// permission stays, because its node may still go down at any moment.
-    #[doc(hidden)]
-    #[must_use]
     pub fn maintenance_problem(&self, now: Timestamp) -> Option<health::Problem> {
         let held = self.maintenance()?;
         let node = &held.node;
         let end = format!("maintenance end --in {} -n {}", self.name_any(), self.namespace()?);
-        let mut subject = Subject::default();
-        subject.node = Some(node.clone());
+        let subject = Subject { node: Some(node.clone()), ..Subject::default() };
         let problem = |headline| health::Problem::new(Code::MaintenanceTooLong, subject, headline);
         if held.state != MaintenanceState::Overdue {
             self.maintenance_time_left(now).filter(Duration::is_zero)?;
@@ -291,8 +278,7 @@ pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
         .iter()
         .find(|it| it.type_ == kind::READY && it.reason == reason::WAITING_FOR_APPROVAL);
     let waiting = waits.zip(status.change.as_ref()).map(|(condition, change)| {
-        let mut subject = Subject::default();
-        subject.component = Some(change.name.clone());
+        let subject = Subject { component: Some(change.name.clone()), ..Subject::default() };
         let name = cluster.name_any();
         let namespace = cluster.namespace().unwrap_or_default();
         let problem = health::Problem::new(

@@ -7,18 +7,20 @@ use ipnet::IpNet;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use pvecm_core::change::ConfText;
-use pvecm_core::change::feature::Feature;
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, LinkNumber, NodeId};
 use pvecm_core::plan::drift::HostDrift;
 use pvecm_core::pve::inventory::InventoryState;
 use pvecm_core::pve::node_settings::NodeSetting;
 use pvecm_core::pve::references::Reference;
 use pvecm_core::situation::host_faults::NodeDirectories;
+use pvecm_core::situation::join_requirements::Feature;
 use pvecm_core::situation::join_requirements::{Fitness, StrayName};
 use pvecm_core::situation::observed::{AppliedStage, Claim, FileView, HostView, KeyView};
 
 use super::absence::absence;
+use super::catalog::host_catalog;
 use super::guest_import::import_view;
+use super::health::host_health;
 use super::migration::view_to_core;
 use super::plan::tombstones_to_core;
 use super::qdevice::device_view;
@@ -96,12 +98,14 @@ pub fn host_view(
         lives_alone: host.spec.after_removal == AfterRemoval::LiveAlone,
         may_share: host.spec.shared_storages.iter().cloned().collect(),
         import: import_view(&host.spec, status)?,
+        health: host_health(status),
+        catalog: Some(host_catalog(host)),
+        settings: status.settings.as_ref().map(Into::into),
         absence: host.spec.absence.as_ref().and_then(|stated| absence(stated, now)),
     })
 }
 
-/// Whether the agent could read the guests in /etc/pve. Every agent version reports
-/// `pmxcfs.mounted`, but older ones do not report a failed read.
+/// Whether the agent could read the guests in /etc/pve.
 fn inventory_state(status: &PveHostStatus) -> InventoryState {
     if status.knows_guests() {
         InventoryState::Read
@@ -171,12 +175,11 @@ fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
     let name_addresses = status.name_addresses.as_ref().map(addresses).transpose();
     let stray_names = status.stray_names.iter().map(stray_name).collect::<Result<_, _>>();
     let refuses_root = |c: &&Condition| c.type_ == kind::ROOT_LOGIN_ALLOWED && c.status == "False";
-    let of_agent = status.features.iter().filter_map(|name| Feature::named(name));
-    let build_options = status.corosync_features.iter().flatten();
-    let of_corosync = build_options.filter_map(|name| Feature::of_corosync(name));
+    let features = status.features.iter().chain(status.corosync_features.iter().flatten());
     Ok(Fitness {
         agent_version: status.agent_version.clone(),
-        features: of_agent.chain(of_corosync).collect(),
+        protocol_level: protocol_level(status),
+        features: features.filter_map(|name| Feature::named(name)).collect(),
         corosync_version: status.corosync_version.clone(),
         pmxcfs_version: status.pmxcfs.as_ref().and_then(|pmxcfs| pmxcfs.version.clone()),
         name_addresses: name_addresses
@@ -187,6 +190,12 @@ fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
         clock_ahead_secs: None,
         disarm_obstacle: status.ha.as_ref().and_then(|ha| ha.disarm_obstacle).map(Into::into),
     })
+}
+
+/// The agent of 0.3.0 has level 1 without reporting it. No earlier one lists this feature.
+fn protocol_level(status: &PveHostStatus) -> u32 {
+    let is_0_3_0 = || status.features.iter().any(|name| name == "AuthorityReissue");
+    status.protocol_level.map_or_else(|| is_0_3_0().into(), i32::unsigned_abs)
 }
 
 fn stray_name(stray: &host::StrayName) -> Result<StrayName, AddrParseError> {

@@ -41,7 +41,6 @@ pub fn limits_to_core(
 }
 
 /// The limits that a spec sets for its links, with defaults for the fields that it omits.
-#[must_use]
 pub fn stated_limits(spec: &PveClusterSpec) -> Vec<StageLimits> {
     let saturated = |value: u32| i32::try_from(value).unwrap_or(i32::MAX);
     let Limits { round_trip_millis, loss_percent } = Limits::default();

@@ -27,11 +27,13 @@ pub(super) fn maintenance<'a>(
     state: &ManagedCluster,
     host_of: impl Fn(&str) -> Option<&'a PveHost>,
 ) -> core::Maintenance {
-    let mut maintenance = core::Maintenance::default();
-    maintenance.requested = cluster.maintenance_request().map(str::to_owned);
-    maintenance.moves_ha_guests =
-        !has_value(cluster, HA_ANNOTATION, "false") && is_ha_active(&state.observed);
-    maintenance.allows_shutdown = has_value(cluster, ALLOW_SHUTDOWN_ANNOTATION, "true");
+    let mut maintenance = core::Maintenance {
+        requested: cluster.maintenance_request().map(str::to_owned),
+        moves_ha_guests: !has_value(cluster, HA_ANNOTATION, "false")
+            && is_ha_active(&state.observed),
+        allows_shutdown: has_value(cluster, ALLOW_SHUTDOWN_ANNOTATION, "true"),
+        ..core::Maintenance::default()
+    };
     maintenance.comeback.wants_noout = !has_value(cluster, NOOUT_ANNOTATION, "false");
     let Some(stored) = cluster.maintenance() else { return maintenance };
     let host = host_of(&stored.node);
@@ -44,7 +46,7 @@ pub(super) fn maintenance<'a>(
     maintenance.comeback = Comeback {
         before: stored.before.as_ref().map(Into::into),
         nodes: present.map(|node| guests(&node.name)).collect(),
-        table: GuestTable::new(&state.observed, &state.health),
+        table: GuestTable::new(&state.observed),
         ceph: host.and_then(|host| ceph_report(stored, host)).map(|it| ceph(it, ignores_ceph)),
         wants_noout: maintenance.comeback.wants_noout,
         waived: cluster.waived_in_maintenance(),
@@ -58,16 +60,12 @@ fn has_value(cluster: &PveCluster, annotation: &str, value: &str) -> bool {
 
 impl PveCluster {
     /// The guests and Ceph daemons without which the maintenance is to end.
-    #[doc(hidden)]
-    #[must_use]
     pub fn waived_in_maintenance(&self) -> BTreeSet<String> {
         let names = self.annotations().get(WITHOUT_ANNOTATION).into_iter();
         names.flat_map(|it| it.split_terminator(',')).map(|it| it.trim().to_owned()).collect()
     }
 
     /// The next value of `status.maintenance`.
-    #[doc(hidden)]
-    #[must_use]
     pub fn next_maintenance(
         &self,
         state: &ManagedCluster,
@@ -206,17 +204,18 @@ impl From<&PveClusterStatus> for Standing {
         let faults = status.problems.iter().filter(|problem| {
             problem.is_fault() && !Code::named(&problem.code).is_suspended_protection()
         });
-        let mut standing = Self::default();
-        standing.members = members.map(member).collect();
-        standing.faults = faults.map(Into::into).collect();
-        standing.votes = status.quorum.as_ref().map(|quorum| {
-            let mut votes = core::Votes::default();
-            (votes.present, votes.needed) = (quorum.present, quorum.needed);
-            votes.has_qdevice = quorum.device.is_some();
-            votes.survive_any_failure = quorum.failures_survived > 0;
-            votes
+        let votes = status.quorum.as_ref().map(|quorum| core::Votes {
+            present: quorum.present,
+            needed: quorum.needed,
+            has_qdevice: quorum.device.is_some(),
+            survive_any_failure: quorum.failures_survived > 0,
         });
-        standing
+        Self {
+            members: members.map(member).collect(),
+            faults: faults.map(Into::into).collect(),
+            votes,
+            is_undecided: false,
+        }
     }
 }
 

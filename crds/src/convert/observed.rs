@@ -58,7 +58,6 @@ pub fn observed<'a>(
 /// The `config_version`s of an unfinished change do not count as used, because the safety checks
 /// (guards) run on that change again before it starts. The caller adds the QNetd host
 /// ([`super::witness_view`]).
-#[must_use]
 pub fn observed_with_unreadable<'a>(
     hosts: impl IntoIterator<Item = (&'a HostName, &'a PveHost, bool)>,
     changes: &[&PveChange],
@@ -119,7 +118,6 @@ pub fn observed_with_unreadable<'a>(
 }
 
 /// The last spec and corosync.conf that matched each other, from the cluster's status.
-#[must_use]
 pub fn met(cluster: &PveCluster) -> Option<LastSynced> {
     let SpecMet { generation, config_digest, .. } = cluster.status.as_ref()?.met.as_ref()?;
     Some(LastSynced { generation: *generation, digest: config_digest.parse().ok()? })

@@ -9,7 +9,6 @@ use crate::change::{ConfigText, Course, Outcome, PveChange, Stage, StageResult};
 
 /// The configuration that the newest finished change of this `PveCluster` left. `changes` must be
 /// ordered by number. A rollback configuration has the previous contents with a higher version.
-#[must_use]
 pub fn left(changes: &[&PveChange], uid: &str) -> Option<ConfText> {
     newest(changes, uid, |change| match change.outcome()? {
         Outcome::Succeeded | Outcome::Superseded => released(change, 0).map(|last| &last.config),
@@ -24,7 +23,6 @@ pub fn left(changes: &[&PveChange], uid: &str) -> Option<ConfText> {
 ///
 /// A stage that never started writes nothing, not even its rollback configuration. If a host booted
 /// with that unused version, corosync would exit as outdated on every member that starts after it.
-#[must_use]
 pub fn was_in_force(changes: &[&PveChange], uid: &str) -> Option<ConfText> {
     newest(changes, uid, |change| {
         let status = change.status.as_ref()?;

@@ -1,14 +1,12 @@
 //! Converts the repairs' actions, and collects the input of their planners.
 
 use pvecm_core::change as core;
-use pvecm_core::health::Severity;
-use pvecm_core::ids::HostName;
+use pvecm_core::health::{Problem, Severity};
 use pvecm_core::plan::Symptoms;
 
-use super::health::newest_guests;
 use super::{ConvertError, id};
+use crate::PveCluster;
 use crate::change::{MovedName, RepairAction};
-use crate::{PveCluster, PveHost};
 
 pub(super) fn repair_to_core(action: &RepairAction) -> Result<core::RepairAction, ConvertError> {
     let moved = |MovedName { node, from, to }: &MovedName| {
@@ -89,24 +87,18 @@ impl From<core::RepairAction> for RepairAction {
 }
 
 /// `None` if the spec switches repairs off.
-pub(super) fn symptoms<'a>(
-    cluster: &PveCluster,
-    hosts: impl Iterator<Item = (&'a HostName, &'a PveHost)>,
-) -> Option<Symptoms> {
+pub(super) fn symptoms(cluster: &PveCluster) -> Option<Symptoms> {
     let repairs = Some(cluster.spec.repairs.clone().unwrap_or_default()).filter(|it| it.enabled)?;
-    let mut symptoms = Symptoms::default();
-    symptoms.chosen_config.clone_from(&repairs.chosen_config);
-    symptoms.keep_lost = repairs.keep_lost.iter().cloned().collect();
-    symptoms.keep_current = repairs.keep_current.iter().cloned().collect();
-    symptoms.restore_guests = repairs.restore_guests.iter().cloned().collect();
-    symptoms.problems = cluster.status.iter().flat_map(|it| &it.problems).map(Into::into).collect();
-    symptoms.problems.retain(|problem| {
+    let is_wanted = |problem: &Problem| {
         problem.severity != Severity::Risk
             || repairs.reissue_authority && problem.is_of_own_authority()
-    });
-    for (name, host) in hosts {
-        let health = host.status.as_ref().and_then(|status| status.health.as_ref());
-        symptoms.newest_guests.extend(health.and_then(newest_guests).map(|it| (name.clone(), it)));
-    }
-    Some(symptoms)
+    };
+    let listed = cluster.status.iter().flat_map(|it| &it.problems);
+    Some(Symptoms {
+        problems: listed.map(Into::into).filter(is_wanted).collect(),
+        chosen_config: repairs.chosen_config,
+        keep_lost: repairs.keep_lost.into_iter().collect(),
+        keep_current: repairs.keep_current.into_iter().collect(),
+        restore_guests: repairs.restore_guests.into_iter().collect(),
+    })
 }

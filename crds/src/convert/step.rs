@@ -1,6 +1,6 @@
 //! Converts the steps of a problem.
 
-use pvecm_core::reason::{Means, Precondition, Step, compat};
+use pvecm_core::reason::{Means, Precondition, Step};
 
 use crate::limited;
 use crate::problem::{Problem, ProblemStep};
@@ -22,14 +22,11 @@ impl From<&Step> for ProblemStep {
 }
 
 impl Problem {
-    /// The next step as data, whichever release has found the problem.
-    #[must_use]
+    /// The next step as data.
     pub fn next_steps(&self) -> Vec<Step> {
-        if self.steps.is_empty() {
-            return compat::steps(&self.next);
-        }
-        let steps: Option<_> = self.steps.iter().map(|stored| self.step(stored)).collect();
-        // A precondition of a later release is in the sentence, and must not get lost.
+        let steps: Option<Vec<_>> = self.steps.iter().map(|stored| self.step(stored)).collect();
+        // The sentence has an unknown precondition too, which must not get lost.
+        let steps = steps.filter(|steps| !steps.is_empty() || self.next.is_empty());
         steps.unwrap_or_else(|| vec![Step::new(&self.next, Means::Manual)])
     }
 
@@ -57,8 +54,7 @@ mod tests {
     use super::*;
 
     fn stored(steps: Vec<Step>) -> Problem {
-        let mut subject = Subject::default();
-        subject.node = Some("n3".to_owned());
+        let subject = Subject { node: Some("n3".to_owned()), ..Subject::default() };
         let mut found = health::Problem::new(Code::CorosyncStopped, subject, "").then("any words");
         found.steps = steps;
         Problem::from(&found)

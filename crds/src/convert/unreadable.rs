@@ -17,7 +17,6 @@ use super::{ConvertError, Holder, host_view, witness_view};
 use crate::host::{PveHost, PveHostSpec, PveHostStatus, ServedCluster};
 
 /// Like [`host_view`], but an invalid status gives a view that is marked as unreadable.
-#[must_use]
 pub fn host_view_or_unreadable(
     host: &PveHost,
     connected: bool,

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 /// One change of a guest's configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct GuestChange {
     /// The guest's ID.
     #[schemars(range(min = 0, max = 4_294_967_295_i64))]
@@ -47,7 +46,6 @@ impl GuestChange {
 
 /// What has happened to a guest's configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub enum GuestChangeKind {
     /// It is new.
     Created,
@@ -63,7 +61,6 @@ pub enum GuestChangeKind {
 
 /// The offer to restore an earlier configuration of a guest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[non_exhaustive]
 pub struct GuestRestore {
     /// The name for `spec.repairs.restoreGuests` of the `PveCluster`. It is valid until the
     /// guest's configuration is next written.

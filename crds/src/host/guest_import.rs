@@ -49,7 +49,6 @@ pub struct PendingImport {
 /// A summary of /etc/pve. Its entries are named `KIND/NAME`, such as `alias/web`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostCatalog {
     /// The agent has read the files. The lists are unknown until then.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -79,7 +78,6 @@ pub struct HostCatalog {
 /// Something that a guest can refer to.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct CatalogDefinition {
     /// Its kind and name.
     #[schemars(length(max = 256))]
@@ -93,7 +91,6 @@ pub struct CatalogDefinition {
 /// An entry with the guests that it concerns.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct CatalogGuests {
     /// Its kind and name.
     #[schemars(length(max = 256))]

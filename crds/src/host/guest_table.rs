@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 /// What guests need from the node on which they start.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostGuestTable {
     /// This host's network interfaces, without those of guests. Absent if they are unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -50,7 +49,6 @@ pub struct HaStanding {
 /// The guests of one node, without its templates.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct NodeGuests {
     /// The node's name.
     #[schemars(length(max = 64))]
@@ -84,7 +82,6 @@ pub struct NodeGuests {
 /// Something that limits the nodes on which guests start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct GuestNeed {
     /// `Lock`: a lock that no task holds. `StrictRule`, `PreferenceRule` and `SeparationRule`: a rule
     /// of HA. `Storage` and `Mapping`: one that only `nodes` have. `LocalDisk`: a local storage, with
@@ -106,7 +103,6 @@ pub struct GuestNeed {
 
 /// The kinds of needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub enum GuestNeedKind {
     /// Any need that is not listed.
     Unknown,

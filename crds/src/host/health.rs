@@ -14,7 +14,6 @@ use crate::problem::{AcceptedProblem, Problem};
 /// The results of the agent's own checks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostHealth {
     /// What the agent finds wrong at this moment. The `PveCluster` lists the findings that last,
     /// and that no other problem explains.
@@ -111,7 +110,6 @@ pub struct HostHealth {
 /// A network interface of a host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostInterface {
     /// Its name.
     #[schemars(length(min = 1, max = 64))]
@@ -125,8 +123,6 @@ pub struct HostInterface {
 impl HostInterface {
     /// The interfaces for a report. A part of the list would make the others count as missing, so a
     /// list that is too long is left out.
-    #[doc(hidden)]
-    #[must_use]
     pub fn list(interfaces: BTreeMap<String, Option<String>>) -> Vec<Self> {
         if interfaces.len() > 256 {
             return Vec::new();
@@ -138,7 +134,6 @@ impl HostInterface {
 /// A warning that a daemon has logged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct DaemonWarning {
     /// The name of the daemon's program.
     #[schemars(length(max = 32))]
@@ -154,7 +149,6 @@ pub struct DaemonWarning {
 /// The request and the change after which the agent has last tried the other nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostTrials {
     /// The value of `spec.measure`.
     #[schemars(range(min = 0, max = crate::LARGEST))]
@@ -172,7 +166,6 @@ pub struct HostTrials {
 
 impl HostTrials {
     /// The answer of a host on which no change has broken anything.
-    #[must_use]
     pub const fn new(request: i64, change: i64) -> Self {
         Self { request, change, is_broken_by_change: false, is_running: false }
     }
@@ -181,7 +174,6 @@ impl HostTrials {
 /// The result of sending small and large packets to a node's address on a link.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PathTest {
     /// The link's number.
     #[schemars(range(min = 0, max = 7))]
@@ -204,7 +196,6 @@ pub struct PathTest {
 
 /// What a tested path carries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub enum PathResult {
     /// Small and large packets were answered.
     Answers,
@@ -252,7 +243,6 @@ pub struct NotificationTest {
 /// What the agents of a cluster need to send notifications.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostNotifications {
     /// How long a problem must last.
     #[schemars(range(min = 0, max = 86_400))]

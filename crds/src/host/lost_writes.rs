@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 /// A guest, or a file in /etc/pve that belongs to no guest. Exactly one field is set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[non_exhaustive]
 pub struct HistoryItem {
     /// The guest's ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -22,7 +21,6 @@ pub struct HistoryItem {
 /// Changes that pmxcfs has dropped when it merged two databases, or the files of a deleted directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct LostWrite {
     /// The name for `spec.repairs.keepLost` and `keepCurrent` of the `PveCluster`.
     #[schemars(length(min = 1, max = 64))]
@@ -51,7 +49,6 @@ pub struct LostWrite {
 
 /// Why a lost write is not restored without asking.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub enum WriteConflict {
     /// The other side has changed it too, or the lost change had deleted or moved it.
     BothChanged,
@@ -61,7 +58,6 @@ pub enum WriteConflict {
 
 /// When and where a file was written.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[non_exhaustive]
 pub struct FileWritten {
     /// The time.
     pub time: Time,
@@ -73,7 +69,6 @@ pub struct FileWritten {
 
 /// A database of pmxcfs that follows no quorate cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
-#[non_exhaustive]
 pub struct IdleDatabase {
     /// The number of its writes. When databases meet, pmxcfs keeps the one with the most.
     #[schemars(range(min = 0, max = crate::LARGEST))]
@@ -87,7 +82,6 @@ pub struct IdleDatabase {
 /// A change that not all nodes are known to have got.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct UnsharedWrite {
     /// What was changed.
     pub item: HistoryItem,

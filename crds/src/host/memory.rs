@@ -9,7 +9,6 @@ use crate::changed_setting::ChangedSetting;
 /// `PveCluster` for the same cluster takes it over.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ClusterMemory {
     /// Name of the cluster in corosync.
     #[schemars(length(max = 253))]

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// The addresses and names that nodes are to give up.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct EditIntent {
     /// The management addresses, each with its prefix length.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -29,7 +28,6 @@ pub struct EditIntent {
 /// A node's present and future value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct IntendedEdit {
     /// The node's present name.
     #[schemars(length(min = 1, max = 63))]
@@ -45,7 +43,6 @@ pub struct IntendedEdit {
 /// A question of `kubectl pvecm`, which it asks before it stores a spec.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RehearsalRequest {
     /// The agent answers once for each value.
     #[schemars(range(min = 1, max = crate::LARGEST))]
@@ -57,7 +54,6 @@ pub struct RehearsalRequest {
 /// The agent's answers to `spec.rehearsal` and `status.cluster.rehearsal`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostRehearsals {
     /// The last value of `spec.rehearsal.request` that the agent has answered, or 0.
     #[schemars(range(min = 0, max = crate::LARGEST))]
@@ -71,7 +67,6 @@ pub struct HostRehearsals {
 /// What the agent has found when it tried an intent on copies of its files, and searched for other users.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostRehearsal {
     /// The question.
     pub intent: EditIntent,
@@ -91,7 +86,6 @@ pub struct HostRehearsal {
 /// A place that has a former address or name. The rest of the line never leaves the host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct FoundUse {
     /// A file and its line, or an entry of the kernel such as `socket:ceph-osd`.
     #[schemars(length(max = 256))]

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// The parts of /etc/network/interfaces and /etc/hosts that host edits depend on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HostSettings {
     /// The address of the host's name in /etc/hosts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -36,7 +35,6 @@ pub struct HostSettings {
 /// A name in /etc/hosts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct KnownName {
     /// The name without its domain.
     #[schemars(length(min = 1, max = 63))]

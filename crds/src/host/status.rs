@@ -38,8 +38,13 @@ pub struct PveHostStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub agent_version: Option<String>,
-    /// The optional parts of a plan that the agent supports. The operator uses one only if every
-    /// host of the change lists it. `FormerMember` means that the host was made standalone manually.
+    /// The level of the plans and messages that the agent knows. A change starts only if each of its
+    /// hosts has the operator's level. Absent from agents before 0.4.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 65535))]
+    pub protocol_level: Option<i32>,
+    /// `Qdevice` if corosync-qdevice is installed. `FormerMember` if the host was made standalone
+    /// manually.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 64)))]
     pub features: Vec<String>,
@@ -211,7 +216,7 @@ pub struct PveHostStatus {
     /// When the agent's token expires unless it is renewed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_expiry: Option<Time>,
-    /// The results of the agent's health checks. An older agent reports none.
+    /// The results of the agent's health checks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<HostHealth>,
     /// The host's network configuration. Only reported if the host allows host edits.
@@ -225,13 +230,11 @@ pub struct PveHostStatus {
 impl PveHostStatus {
     /// Whether `guests` is known. If it is not, the list is empty although the host may have
     /// guests.
-    #[must_use]
     pub fn knows_guests(&self) -> bool {
         self.pmxcfs.as_ref().is_some_and(|pmxcfs| pmxcfs.mounted) && !self.guests_unknown
     }
 
     /// The root key that this host reports, if its agent does so.
-    #[must_use]
     pub fn root_key(&self) -> Option<NodeRootKey> {
         let (node, digest) = self.hostname.clone().zip(self.root_key_digest.clone())?;
         Some(NodeRootKey { node, machine_id: self.machine_id.clone(), digest })

@@ -30,13 +30,11 @@ pub struct Description {
 
 impl Description {
     /// The description of one corosync.conf, from the spec that adopts it.
-    #[must_use]
     pub const fn of_file(spec: PveClusterSpec) -> Self {
         Self { spec, lines: BTreeMap::new(), addresses: BTreeMap::new() }
     }
 
     /// Adds what the hosts report about datacenter.cfg.
-    #[must_use]
     pub fn with_lines(mut self, hosts: &BTreeMap<HostName, HostView>) -> Self {
         let file =
             hosts.values().find_map(|view| view.datacenter.as_ref().filter(|_| view.quorate));
@@ -50,7 +48,6 @@ impl Description {
     }
 
     /// Adds the management addresses that the hosts report.
-    #[must_use]
     pub fn with_addresses(mut self, hosts: &BTreeMap<HostName, HostView>) -> Self {
         for view in hosts.values() {
             self.addresses.extend(name_address(view).map(|own| (view.hostname.clone(), own)));
@@ -59,14 +56,12 @@ impl Description {
     }
 
     /// The spec that adopts the cluster.
-    #[must_use]
     pub const fn spec(&self) -> &PveClusterSpec {
         &self.spec
     }
 }
 
 /// The address that a host's name resolves to, with its prefix length.
-#[must_use]
 pub fn name_address(view: &HostView) -> Option<IpNet> {
     let own = |ip: &IpAddr| view.addresses.iter().find(|net| net.addr() == *ip).copied();
     view.fitness.name_addresses.iter().flatten().find_map(own)
@@ -89,7 +84,6 @@ pub(crate) fn spec_of(name: &str, desired: &DesiredCluster) -> PveClusterSpec {
 }
 
 /// Converts a line of an existing cluster's datacenter.cfg to its spec form.
-#[must_use]
 pub fn transfer(desired: TransferWish) -> Transfer {
     match desired {
         TransferWish::NoLine => Transfer::of_type(TransferType::Default, None),

@@ -11,10 +11,8 @@ use crate::cluster::{
 };
 use crate::problem::AcceptedProblem;
 
-#[doc(hidden)]
 impl PveClusterSpec {
     /// A spec that sets nothing but its nodes and links.
-    #[must_use]
     pub fn of_nodes(nodes: Vec<Node>, links: Vec<Link>) -> Self {
         Self {
             cluster_name: None,
@@ -53,7 +51,6 @@ impl PveClusterSpec {
     }
 
     /// The QDevice, if the spec manages it.
-    #[must_use]
     pub fn device(&self) -> Option<&Device> {
         self.quorum.as_ref()?.device.as_ref()
     }
@@ -68,7 +65,6 @@ impl PveClusterSpec {
     }
 
     /// The numbers of the links that the spec lists or that its nodes have addresses on.
-    #[must_use]
     pub fn link_numbers(&self) -> BTreeSet<i32> {
         let addresses = self.nodes.iter().flat_map(|node| &node.addresses);
         let listed = self.links.iter().map(|link| link.number);
@@ -76,7 +72,6 @@ impl PveClusterSpec {
     }
 
     /// A link of the list.
-    #[must_use]
     pub fn link(&self, number: i32) -> Option<&Link> {
         self.links.iter().find(|link| link.number == number)
     }
@@ -130,10 +125,8 @@ impl PveClusterSpec {
     }
 }
 
-#[doc(hidden)]
 impl Node {
     /// A node that has nothing but its name.
-    #[must_use]
     pub const fn named(name: String) -> Self {
         Self {
             name,
@@ -148,10 +141,8 @@ impl Node {
     }
 }
 
-#[doc(hidden)]
 impl Device {
     /// A QDevice that has nothing but its type.
-    #[must_use]
     pub const fn of_type(kind: DeviceType) -> Self {
         Self {
             kind,
@@ -164,10 +155,8 @@ impl Device {
     }
 }
 
-#[doc(hidden)]
 impl Transfer {
     /// A valid line of this type. `Insecure` counts as accepted, and `Default` has no network.
-    #[must_use]
     pub fn of_type(kind: TransferType, network: Option<String>) -> Self {
         let is_insecure = kind == TransferType::Insecure;
         Self {
@@ -178,19 +167,15 @@ impl Transfer {
     }
 }
 
-#[doc(hidden)]
 impl HostNetwork {
     /// A network on this interface of every node.
-    #[must_use]
     pub const fn new(network: String, interface: String, mtu_bytes: Option<i32>) -> Self {
         Self { network, interface, mtu_bytes }
     }
 }
 
-#[doc(hidden)]
 impl AcceptedProblem {
     /// The entry for a code, on one node or on all.
-    #[must_use]
     pub const fn new(code: String, node: Option<String>, at: Option<Time>) -> Self {
         Self { code, node, at }
     }

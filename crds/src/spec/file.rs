@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 use crate::cluster::{PveCluster, PveClusterSpec};
 
 /// The spec without `rollout.paused`.
-#[must_use]
 pub fn without_pause(spec: &PveClusterSpec) -> Value {
     let mut spec = json!(spec);
     if let Some(rollout) = spec["rollout"].as_object_mut() {
@@ -15,13 +14,11 @@ pub fn without_pause(spec: &PveClusterSpec) -> Value {
 }
 
 /// Whether the `PveCluster` in a file mentions `rollout.paused`.
-#[must_use]
 pub fn states_pause(object: &Value) -> bool {
     !object["spec"]["rollout"]["paused"].is_null()
 }
 
 /// The object without the fields of its spec that have their default.
-#[must_use]
 pub fn without_defaults(cluster: &PveCluster) -> Value {
     let mut object = json!(cluster);
     let defaults = json!(PveClusterSpec::of_nodes(Vec::new(), Vec::new()));

@@ -20,7 +20,6 @@ fn switches(spec: &PveClusterSpec) -> [(&'static str, bool); 4] {
 }
 
 /// The protections that end, each as a noun.
-#[must_use]
 pub fn ended(before: &PveClusterSpec, after: &PveClusterSpec) -> Vec<String> {
     let mut ended = Vec::new();
     for ((name, was_on), (_, is_on)) in switches(before).into_iter().zip(switches(after)) {
@@ -37,7 +36,6 @@ pub fn ended(before: &PveClusterSpec, after: &PveClusterSpec) -> Vec<String> {
 }
 
 /// The names of the old and the new key, if later copies get another one.
-#[must_use]
 pub fn replaced_key(before: &PveClusterSpec, after: &PveClusterSpec) -> Option<(String, String)> {
     let old = &before.outside_copy.as_ref()?.recipient;
     let new = &written_copy(after)?.recipient;
@@ -45,7 +43,6 @@ pub fn replaced_key(before: &PveClusterSpec, after: &PveClusterSpec) -> Option<(
 }
 
 /// Says that the outside copy goes on, if the edit only leaves it out.
-#[must_use]
 pub fn kept(before: &PveClusterSpec, after: &PveClusterSpec) -> Option<String> {
     let storage = &written_copy(before).filter(|_| after.outside_copy.is_none())?.storage;
     Some(format!(

@@ -106,9 +106,9 @@ pub(crate) fn present(
     }
     let members = members(spec, observed);
     for network in networks {
-        add_network(&mut values, spec, state, &members, *network);
+        add_network(&mut values, spec, &members, *network);
     }
-    add_management(&mut values, state, &members);
+    add_management(&mut values, &members);
     values
 }
 
@@ -262,7 +262,6 @@ fn add_link_networks(
 /// A node of the spec whose host is in the cluster.
 struct Member<'a> {
     node: &'a Node,
-    host: &'a HostName,
     view: &'a HostView,
 }
 
@@ -270,29 +269,23 @@ fn members<'a>(spec: &'a PveClusterSpec, observed: &'a ObservedCluster) -> Vec<M
     let mut members = Vec::new();
     for node in &spec.nodes {
         let name = node.host().parse::<HostName>().ok();
-        let found = name.and_then(|name| observed.hosts.get_key_value(&name));
-        if let Some((host, view)) = found.filter(|(_, view)| !view.is_empty()) {
-            members.push(Member { node, host, view });
+        let found = name.and_then(|name| observed.hosts.get(&name));
+        if let Some(view) = found.filter(|view| !view.is_empty()) {
+            members.push(Member { node, view });
         }
     }
     members
 }
 
-fn add_network(
-    values: &mut Values,
-    spec: &PveClusterSpec,
-    state: &ManagedCluster,
-    members: &[Member<'_>],
-    network: IpNet,
-) {
-    let Some(Member { host, view, .. }) = members.first() else { return };
+fn add_network(values: &mut Values, spec: &PveClusterSpec, members: &[Member<'_>], network: IpNet) {
+    let Some(Member { view, .. }) = members.first() else { return };
     let field = format!("spec.networks[{network}]");
     let is_inside = |address: &IpNet| network.contains(&address.addr());
     let is_on_all = members.iter().all(|member| member.view.addresses.iter().any(is_inside));
     let in_use = view.cards.iter().find(|(_, addresses)| addresses.iter().any(is_inside));
     let listed = spec.networks.iter().find(|listed| listed.network.parse() == Ok(network));
     let interface = in_use.map(|(name, _)| name).or(listed.map(|listed| &listed.interface));
-    if let Some((interface, settings)) = interface.zip(state.setup.settings.get(*host)) {
+    if let Some((interface, settings)) = interface.zip(view.settings.as_ref()) {
         let mtu = settings.mtus.get(interface).copied().unwrap_or(DEFAULT_MTU);
         values.insert(format!("{field}.mtuBytes"), Some(mtu.to_string()));
     }
@@ -300,13 +293,13 @@ fn add_network(
 }
 
 /// The network and the gateway are those of the first member.
-fn add_management(values: &mut Values, state: &ManagedCluster, members: &[Member<'_>]) {
-    for Member { node, host, view } in members.iter().rev() {
-        let Some(address) = state.setup.name_address(host, view) else { continue };
+fn add_management(values: &mut Values, members: &[Member<'_>]) {
+    for Member { node, view } in members.iter().rev() {
+        let Some(address) = view.name_address() else { continue };
         let field = format!("spec.nodes[{}].managementAddress", node.name);
         values.insert(field, Some(address.addr().to_string()));
         values.insert("spec.management.network".to_owned(), Some(address.trunc().to_string()));
-        let settings = state.setup.settings.get(*host);
+        let settings = view.settings.as_ref();
         let mut gateways = settings.into_iter().flat_map(|settings| &settings.gateways);
         if let Some(gateway) = gateways.find(|gateway| address.contains(*gateway)) {
             values.insert("spec.management.gateway".to_owned(), Some(gateway.to_string()));

@@ -26,7 +26,6 @@ pub struct Work {
 
 impl Process {
     /// Creates a handle from the process's directory in /proc.
-    #[must_use]
     pub const fn new(directory: PathBuf) -> Self {
         Self(directory)
     }

@@ -71,13 +71,11 @@ pub struct Attributes {
 }
 
 /// Unix seconds by this host's clock.
-#[must_use]
 pub fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
 
 /// Returns the target if `path` is one of the four symbolic links in the root directory.
-#[must_use]
 pub fn link(host: &str, path: &str) -> Option<String> {
     match path {
         "local" => Some(format!("nodes/{host}")),
@@ -93,7 +91,6 @@ const LINKS: [&str; 4] = ["local", "qemu-server", "lxc", "openvz"];
 impl Cfs {
     /// Creates the file system from a loaded tree. If `clustered`, changes go through the process
     /// group.
-    #[must_use]
     pub fn new(setup: Setup, tree: Tree, clustered: bool) -> Self {
         let link = clustered.then(Link::default);
         let state = State { tree, counters: Counters::new(now()), link };

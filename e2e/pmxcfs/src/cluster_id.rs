@@ -12,13 +12,11 @@ const ALPHABET: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
 const LENGTH: usize = 20;
 
 /// Whether the tree has no ID, or only the empty file of an interrupted attempt.
-#[must_use]
 pub fn is_missing(tree: &Tree) -> bool {
     tree.file(PATH).is_none_or(<[u8]>::is_empty)
 }
 
 /// Whether a program is refused this operation. Forced local mode lets it take the file away.
-#[must_use]
 pub fn forbids(op: &Op, is_forced_local: bool) -> bool {
     match op {
         Op::Remove { path, .. } => path == PATH && !is_forced_local,

@@ -26,7 +26,6 @@ pub enum Decision {
 
 /// Returns the first `config_version: N` in the file, or 0 if there is none. Like pmxcfs, it also
 /// matches in comments.
-#[must_use]
 pub fn config_version(text: &[u8]) -> u64 {
     let text = String::from_utf8_lossy(text);
     text.match_indices("config_version")
@@ -41,7 +40,6 @@ fn number_after(rest: &str) -> Option<u64> {
 }
 
 /// Compares the tree's corosync.conf with the local file. `disk` is empty if that is missing.
-#[must_use]
 pub fn decide(tree: &[u8], disk: &[u8]) -> Decision {
     if tree.is_empty() {
         return Decision::Nothing;

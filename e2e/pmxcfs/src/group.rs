@@ -180,7 +180,6 @@ fn quorum_session() -> Result<(), CsError> {
 }
 
 /// Whether this partition has quorum now. Returns false if corosync is unreachable.
-#[must_use]
 pub fn quorate() -> bool {
     let model = quorum::ModelData::ModelV1(quorum::Model1Data {
         flags: quorum::Model1Flags::None,

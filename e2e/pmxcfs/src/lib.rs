@@ -6,8 +6,6 @@
 //! `store` and `group` are the adapters for the kernel, the disk and corosync. `daemon` starts and
 //! stops the process.
 
-#![expect(missing_docs, reason = "a lab tool whose interface is documented with pmxcfs")]
-
 pub mod cfs;
 pub mod cluster;
 pub mod cluster_id;

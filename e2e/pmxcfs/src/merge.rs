@@ -63,13 +63,11 @@ impl Merge {
     }
 
     /// Whether all members have the same tree, so that changes may be applied.
-    #[must_use]
     pub fn synced(&self) -> bool {
         self.synced
     }
 
     /// The members, in order.
-    #[must_use]
     pub fn view(&self) -> Vec<Member> {
         self.view.iter().copied().collect()
     }

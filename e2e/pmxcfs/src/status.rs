@@ -67,7 +67,6 @@ pub struct Counters {
 
 impl Counters {
     /// Sets all counters to 1. `start` is the process's start time in Unix seconds.
-    #[must_use]
     pub fn new(start: u64) -> Self {
         let files = OBSERVED.iter().map(|name| (*name, 1)).collect();
         Self { start, clinfo: 1, vmlist: 1, files }
@@ -102,7 +101,6 @@ impl Counters {
 
     /// Returns the content of `.version`. The only key-value store with an entry is that of the
     /// node in `task_list`, which has the number of its updates.
-    #[must_use]
     pub fn version(&self, members: &[String], task_list: Option<(&str, u64)>) -> String {
         let mut all = Map::new();
         all.insert("starttime".into(), self.start.into());
@@ -119,7 +117,6 @@ impl Counters {
     }
 
     /// Returns the content of `.vmlist`. Without guests it has no key `ids`.
-    #[must_use]
     pub fn vmlist(&self, tree: &Tree) -> String {
         let mut ids = Map::new();
         for (path, node) in tree.iter() {
@@ -138,7 +135,6 @@ impl Counters {
     }
 
     /// Returns the content of `.members`. A standalone host shows only its name and the version.
-    #[must_use]
     pub fn members(&self, host: &str, cluster: Option<&Cluster>) -> String {
         let mut all = Map::new();
         all.insert("nodename".into(), host.into());

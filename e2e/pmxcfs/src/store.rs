@@ -188,7 +188,6 @@ impl Store {
 ///
 /// Its version is always 1 and its time 0, so that a joining host's fresh database never replaces
 /// the cluster's.
-#[must_use]
 pub fn fresh(corosync_conf: Option<Vec<u8>>) -> Tree {
     let mut tree = Tree::default();
     if let Some(data) = corosync_conf.filter(|text| !text.is_empty()) {

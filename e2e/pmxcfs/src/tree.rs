@@ -66,7 +66,6 @@ pub enum Op {
 
 impl Op {
     /// Returns the paths that the operation changes. Both are the same, except for a rename.
-    #[must_use]
     pub fn paths(&self) -> [&str; 2] {
         match self {
             Self::Rename { from, to } => [from, to],
@@ -109,19 +108,16 @@ impl Default for Tree {
 }
 
 /// The directory part of a path; the root's parent is the root.
-#[must_use]
 pub fn parent(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(dir, _)| dir)
 }
 
 /// Whether a path is a lock directory (`priv/lock/NAME`).
-#[must_use]
 pub fn is_lock(path: &str) -> bool {
     parent(path) == "priv/lock"
 }
 
 /// Whether a path is in a directory that only root may read.
-#[must_use]
 pub fn is_private(path: &str) -> bool {
     let mut parts = path.split('/');
     match parts.next() {
@@ -133,7 +129,6 @@ pub fn is_private(path: &str) -> bool {
 
 /// Returns a path's permission bits. Everything is read-only without quorum, and only the owner can
 /// access private paths.
-#[must_use]
 pub fn mode(path: &str, dir: bool, writable: bool) -> u16 {
     let base = match (dir, writable) {
         (true, true) => 0o777,
@@ -151,7 +146,6 @@ pub fn mode(path: &str, dir: bool, writable: bool) -> u16 {
 
 /// The guest id of a path like `nodes/N/qemu-server/100.conf`. `N` is any valid host name, listed
 /// in the cluster or not.
-#[must_use]
 pub fn vmid(path: &str) -> Option<(u32, &str, &str)> {
     let parts: Vec<&str> = path.split('/').collect();
     let ["nodes", node, kind @ ("qemu-server" | "lxc" | "openvz"), file] = parts[..] else {
@@ -165,7 +159,6 @@ pub fn vmid(path: &str) -> Option<(u32, &str, &str)> {
 
 impl Tree {
     /// The tree with these files and directories, whose last change was `last`.
-    #[must_use]
     pub fn restored(last: &Node, nodes: BTreeMap<String, Node>) -> Self {
         let Node { version, mtime, writer, .. } = *last;
         let mut tree = Self { version, mtime, writer, ..Self::default() };
@@ -173,13 +166,11 @@ impl Tree {
         tree
     }
 
-    #[must_use]
     pub fn get(&self, path: &str) -> Option<&Node> {
         self.nodes.get(path)
     }
 
     /// Returns the content of a file, or `None` for a directory or a missing path.
-    #[must_use]
     pub fn file(&self, path: &str) -> Option<&[u8]> {
         self.get(path)?.data.as_deref()
     }
@@ -190,7 +181,6 @@ impl Tree {
     }
 
     /// Names directly below a directory.
-    #[must_use]
     pub fn children(&self, dir: &str) -> Vec<String> {
         let names = self.below(dir).filter(|path| parent(path) == dir);
         names.map(|path| path.rsplit('/').next().unwrap_or(path).to_owned()).collect()

@@ -48,7 +48,6 @@ const GENERATED: [(&str, &[&str]); 5] = [
 ];
 
 /// Returns the chart's directory.
-#[must_use]
 pub fn folder() -> PathBuf {
     repository().join("charts/pvecm-operator")
 }

@@ -35,7 +35,6 @@ const MANAGER: &str = Component::ControllerManager.binary();
 const READY_WITHIN: Duration = Duration::from_mins(3);
 
 /// Returns the API server's URL, which is valid on the hosts and in the control network.
-#[must_use]
 pub fn api_url() -> String {
     format!("https://{CONTROL_ADDRESS}:6443")
 }
@@ -64,7 +63,6 @@ pub struct ControlPlane<'lab> {
 
 impl<'lab> ControlPlane<'lab> {
     /// Creates a handle without starting anything.
-    #[must_use]
     pub fn new(
         lab: &'lab StateDir,
         supervisor: &'lab Supervisor,
@@ -198,13 +196,11 @@ impl<'lab> ControlPlane<'lab> {
     }
 
     /// The keys and certificates of the lab's own control plane.
-    #[must_use]
     pub fn pki(&self) -> Pki {
         Pki::at(self.lab.join("kube/pki"))
     }
 
     /// The admin's kubeconfig, for clients inside the lab's network.
-    #[must_use]
     pub fn kubeconfig(&self) -> PathBuf {
         self.lab.join("kube/admin.kubeconfig")
     }

@@ -20,7 +20,6 @@ pub struct Layers {
 
 impl Layers {
     /// Names the layers of a lab on top of these roots.
-    #[must_use]
     pub fn of(lab: &StateDir, roots: Roots) -> Self {
         Self { roots, node: lab.join("layers/node"), witness: lab.join("layers/witness") }
     }

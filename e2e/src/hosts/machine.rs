@@ -20,7 +20,6 @@ pub struct Machine {
 }
 
 /// Lists the machines of a lab with the given numbers of hosts and witnesses.
-#[must_use]
 pub fn machines(hosts: u8, witnesses: u8) -> Vec<Machine> {
     let nodes = (1..=hosts).map(|number| Machine {
         name: format!("n{number}"),
@@ -39,7 +38,6 @@ pub fn machines(hosts: u8, witnesses: u8) -> Vec<Machine> {
 
 /// Returns the /etc/hosts that all machines share. Each name resolves to the address on the first
 /// cluster network, as Proxmox VE's installer would write it.
-#[must_use]
 pub fn hosts_file(machines: &[Machine]) -> String {
     let names =
         machines.iter().map(|m| format!("{} {}\n", Network::Net0.address(m.number), m.name));

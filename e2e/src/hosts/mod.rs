@@ -58,31 +58,26 @@ pub struct Host<'lab> {
 
 impl<'lab> Host<'lab> {
     /// Creates a handle without starting anything.
-    #[must_use]
     pub fn new(lab: &'lab StateDir, supervisor: &'lab Supervisor, machine: &'lab Machine) -> Self {
         Self { lab, supervisor, machine }
     }
 
     /// The host's name.
-    #[must_use]
     pub fn name(&self) -> &'lab str {
         &self.machine.name
     }
 
     /// Whether the host is a witness: a plain Debian machine outside the cluster.
-    #[must_use]
     pub fn is_witness(&self) -> bool {
         self.machine.number >= WITNESS_NUMBER
     }
 
     /// Whether the host runs its own kernel, and is no container.
-    #[must_use]
     pub fn has_own_kernel(&self) -> bool {
         self.machine.own_kernel.is_some()
     }
 
     /// The host's address in a network.
-    #[must_use]
     pub fn address(&self, network: Network) -> String {
         network.address(self.machine.number)
     }

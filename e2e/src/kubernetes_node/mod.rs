@@ -103,7 +103,6 @@ impl KubernetesNode {
     }
 
     /// Returns the end of each component's log, for an error message.
-    #[must_use]
     pub fn logs(&self) -> String {
         let files = fs::read_dir(self.state.join("logs")).into_iter().flatten().flatten();
         let mut tail = Command::new("tail");

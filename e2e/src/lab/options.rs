@@ -63,7 +63,6 @@ const USE_CLUSTER_VARIABLE: &str = "PVECM_USE_CLUSTER";
 impl Options {
     /// Returns the options for a complete lab of three hosts for one scenario. `PVECM_LAB` is
     /// prefixed to the name, so that two test runs can share a machine.
-    #[must_use]
     pub fn scenario(name: &str) -> Self {
         let run = std::env::var("PVECM_LAB").ok().filter(|run| !run.is_empty());
         Self {

@@ -85,7 +85,6 @@ pub fn read<Entry: DeserializeOwned>(file: &str) -> Result<Vec<Entry>> {
 
 impl<Own> Step<Own> {
     /// The command lines of `pvecmctl`.
-    #[must_use]
     pub fn command_lines(&self) -> Vec<&str> {
         self.actions.iter().filter_map(Action::command_line).collect()
     }

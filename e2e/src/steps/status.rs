@@ -11,7 +11,6 @@ pub(super) fn clusters(site: &impl Site) -> Result<Value> {
 }
 
 /// The problems other than risks in one list of each cluster's status.
-#[must_use]
 pub fn faults(clusters: &Value, list: &str) -> Vec<Value> {
     let clusters = clusters["items"].as_array().into_iter().flatten();
     let all = clusters.flat_map(|cluster| cluster["status"][list].as_array().into_iter().flatten());
@@ -19,7 +18,6 @@ pub fn faults(clusters: &Value, list: &str) -> Vec<Value> {
 }
 
 /// The status, reason and message of a cluster's condition. They are empty if it is outdated.
-#[must_use]
 pub fn condition(cluster: &Value, kind: &str) -> (String, String, String) {
     let generation = cluster["metadata"]["generation"].as_i64();
     let mut conditions = cluster["status"]["conditions"].as_array().into_iter().flatten();

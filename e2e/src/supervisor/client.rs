@@ -55,13 +55,11 @@ impl Supervisor {
     }
 
     /// The supervisor's PID in the machine's PID namespace.
-    #[must_use]
     pub fn pid(&self) -> i32 {
         self.pid
     }
 
     /// Builds a command that runs in the lab's network, mount and PID namespaces.
-    #[must_use]
     pub fn enter(&self, program: &str) -> Command {
         let mut command = Command::new("nsenter");
         command.args(["-t", &self.pid.to_string(), "-m", "-n", "-p", "--", program]);

@@ -5,11 +5,10 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use pvecm_compat::FIRST;
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
 use pvecm_e2e::operator::repository;
-use pvecm_e2e::previous_release::{Previous, released_chart};
+use pvecm_e2e::previous_release::Previous;
 use pvecm_e2e::{command, wait_until};
 use serde_json::{Value, json};
 
@@ -165,8 +164,8 @@ fn the_documented_repair_after_a_rollback_leaves_the_crds_to_helm() -> Result<()
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("helm-repair") };
     let lab = Lab::up(options, &mut |_| ())?;
     let chart = chart::folder().display().to_string();
-    // The CRDs of the first release lack `guestsUnknown`.
-    helm(&lab, &["install", RELEASE, &released_chart(FIRST).display().to_string()])?;
+    // The CRDs of the previous release lack `protocolLevel`.
+    helm(&lab, &["install", RELEASE, &Previous::chart().display().to_string()])?;
     helm(&lab, &["upgrade", RELEASE, &chart])?;
     helm(&lab, &["rollback", RELEASE, "1"])?;
     let mut spans = include_str!("../../../operator/docs/kubernetes.md").split('`');
@@ -177,7 +176,7 @@ fn the_documented_repair_after_a_rollback_leaves_the_crds_to_helm() -> Result<()
     helm(&lab, &repair.split(' ').map(path).collect::<Vec<_>>())?;
     let crd = ["get", "crd/pvehosts.pvecm.io", "--show-managed-fields", "--output=json"];
     let crd = kubectl(&lab, &crd)?;
-    ensure!(crd.contains("guestsUnknown"), "the CRD is still the old one");
+    ensure!(crd.contains("protocolLevel"), "the CRD is still the old one");
     // A second field manager of the CRD's versions makes the next upgrade with Helm 4 fail.
     ensure!(crd.matches(r#""f:versions""#).count() == 1, "the CRD has several owners");
     Ok(())

@@ -1,15 +1,14 @@
-//! An upgrade from the previous release, one component at a time, and a downgrade. With every mix
-//! of versions the cluster stays unchanged and can be changed.
+//! An upgrade from the previous release, one component at a time, and the manual's way back. At every step
+//! the cluster stays unchanged and can be changed.
 
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use pvecm_compat::{FIFTH, FIRST, FOURTH, SECOND, THIRD};
 use pvecm_e2e::chart::{self, RELEASE};
 use pvecm_e2e::lab::{Lab, Level, Options};
-use pvecm_e2e::previous_release::{Previous, released_chart};
+use pvecm_e2e::previous_release::Previous;
 use pvecm_e2e::wait::wait_until;
 use pvecm_e2e::{binaries, command};
 use serde_json::{Value, json};
@@ -32,7 +31,6 @@ fn each_component_works_with_the_previous_release() -> Result<()> {
     let lab = formed_before(&previous, "previous")?;
     let began = now_ms();
     let package = binaries::package()?;
-    agent_before_crds(&lab, &previous)?;
 
     lab.operator()?.kill()?;
     helm(&lab, &["upgrade", RELEASE, &chart::folder().display().to_string()])?;
@@ -47,12 +45,16 @@ fn each_component_works_with_the_previous_release() -> Result<()> {
         manages(&lab, priority).with_context(|| format!("the present agent on {host}"))?;
     }
 
-    // Downgrade only the operator. The CRDs and agents stay.
+    // The way back has the agents first, and then the operator. The CRDs stay.
+    for host in HOSTS {
+        install(&lab, host, &previous.package())?;
+    }
+    manages(&lab, 19).context("the previous agents are back")?;
     lab.operator()?.kill()?;
     start_before(&lab, &previous)?;
-    manages(&lab, 20).context("the previous operator with present agents")?;
+    manages(&lab, 20).context("the previous operator is back")?;
     assert_undisturbed(&lab, began)?;
-    removes_and_adds_a_node(&lab).context("the previous operator with present agents")
+    removes_and_adds_a_node(&lab).context("the previous operator is back")
 }
 
 /// The new defaults would revert the leftovers, and one of those reverts restarts corosync.
@@ -90,71 +92,6 @@ fn an_upgrade_with_leftovers_and_default_policies_starts_no_change() -> Result<(
     let problems = get(&lab, &["pvecluster", CLUSTER])?["status"]["problems"].to_string();
     ensure!(problems.contains("SettingLeftover"), "no leftover is listed: {problems}");
     assert_undisturbed(&lab, began)
-}
-
-/// After `helm rollback` to the first release, the API server rejects a status with any newer field.
-#[test]
-#[ignore = "runs with cargo xtask test --all"]
-fn the_agent_reports_under_the_crds_of_the_first_release() -> Result<()> {
-    status_under_crds_of(FIRST, "first-crds").map(drop)
-}
-
-/// The agent leaves out only the fields that these CRDs lack.
-#[test]
-#[ignore = "runs with cargo xtask test --all"]
-fn the_agent_reports_under_the_crds_of_the_second_release() -> Result<()> {
-    let status = status_under_crds_of(SECOND, "second-crds")?;
-    ensure!(status["features"].is_array(), "the agent reports no features: {status}");
-    Ok(())
-}
-
-#[test]
-#[ignore = "runs with cargo xtask test --all"]
-fn the_agent_reports_under_the_crds_of_the_third_release() -> Result<()> {
-    let status = status_under_crds_of(THIRD, "third-crds")?;
-    ensure!(status["catalog"].is_object(), "the agent reports no catalog: {status}");
-    Ok(())
-}
-
-#[test]
-#[ignore = "runs with cargo xtask test --all"]
-fn the_agent_reports_under_the_crds_of_the_fourth_release() -> Result<()> {
-    let status = status_under_crds_of(FOURTH, "fourth-crds")?;
-    let rehearsals = &status["health"]["rehearsals"];
-    ensure!(rehearsals.is_object(), "the agent reports no rehearsals: {status}");
-    Ok(())
-}
-
-#[test]
-#[ignore = "runs with cargo xtask test --all"]
-fn the_agent_reports_under_the_crds_of_the_fifth_release() -> Result<()> {
-    let status = status_under_crds_of(FIFTH, "fifth-crds")?;
-    ensure!(status["health"]["bootedAt"].is_string(), "the agent reports no boot time: {status}");
-    Ok(())
-}
-
-/// Returns what the present agent reports after the CRDs of a release have rejected its status.
-fn status_under_crds_of(release: &str, lab_name: &str) -> Result<Value> {
-    let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario(lab_name) };
-    let lab = Lab::up(options, &mut |_| ())?;
-    helm(&lab, &["install", RELEASE, &released_chart(release).display().to_string()])?;
-    kubectl(&lab, &["wait", "--for=condition=Established", "crd", "--all", "--timeout=30s"])?;
-    lab.install_agents()?;
-    kubectl(
-        &lab,
-        &["wait", "pvehost/n1", "--for=jsonpath={.status.hostname}=n1", "--timeout=60s"],
-    )?;
-    let journal = lab.host("n1")?.run(&["journalctl", "--unit=pvecm-agent"])?;
-    ensure!(journal.contains("CRD is older than this agent"), "no field was rejected:\n{journal}");
-    Ok(get(&lab, &["pvehost", "n1"])?["status"].take())
-}
-
-/// An upgrade in the wrong order: the present agent under the previous CRDs and operator, and back.
-fn agent_before_crds(lab: &Lab, previous: &Previous) -> Result<()> {
-    install(lab, "n3", &binaries::package()?)?;
-    manages(lab, 9).context("the present agent under the previous CRDs")?;
-    install(lab, "n3", &previous.package())?;
-    is_left_alone(lab).context("the previous agent is back")
 }
 
 /// Checks that the running mix of versions leaves the cluster unchanged, and can then apply a

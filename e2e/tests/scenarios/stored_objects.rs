@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use pvecm_compat::{RELEASES, VERSIONS, stored};
+use pvecm_compat::{VERSIONS, stored};
 use pvecm_crds::cases;
 use pvecm_e2e::chart;
 use pvecm_e2e::command;
 use pvecm_e2e::lab::{Lab, Level, Options};
-use pvecm_e2e::previous_release::released_chart;
+use pvecm_e2e::previous_release::Previous;
 use pvecm_e2e::wait_until;
 use serde_json::{Value, json};
 
@@ -19,10 +19,8 @@ use crate::support::{get, kubectl};
 fn objects_of_earlier_releases_survive_a_crd_upgrade() -> Result<()> {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("stored") };
     let lab = Lab::up(options, &mut |_| ())?;
+    install_crds(&lab, &chart::objects_of(&Previous::chart(), &[])?)?;
     for version in VERSIONS {
-        // The objects from before the first release fit its CRDs.
-        let release = if RELEASES.contains(&version) { version } else { RELEASES[0] };
-        install_crds(&lab, &chart::objects_of(&released_chart(release), &[])?)?;
         make_all(&lab, version, version)?;
     }
     install_crds(&lab, &chart::objects(&[])?)?;
@@ -40,15 +38,28 @@ fn objects_of_earlier_releases_survive_a_crd_upgrade() -> Result<()> {
     Ok(())
 }
 
-/// The last release whose CRDs accept two links in one network.
-const ACCEPTS_OVERLAP: &str = "071cf263";
+const OVERLAP: &str = "the networks of two links overlap";
+
+/// Removes the rule against two links in one network, which the CRDs of 0.1.0 did not have.
+fn allow_overlap(schema: &mut Value) {
+    match schema {
+        Value::Array(items) => {
+            items.retain(|rule| !rule["message"].as_str().is_some_and(|it| it.contains(OVERLAP)));
+            items.iter_mut().for_each(allow_overlap);
+        }
+        Value::Object(fields) => fields.values_mut().for_each(allow_overlap),
+        _ => {}
+    }
+}
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
 fn a_stored_cluster_with_overlapping_links_can_be_updated() -> Result<()> {
     let options = Options { hosts: 1, level: Level::Bare, ..Options::scenario("overlap") };
     let lab = Lab::up(options, &mut |_| ())?;
-    install_crds(&lab, &chart::objects_of(&released_chart(ACCEPTS_OVERLAP), &[])?)?;
+    let mut lenient = chart::objects(&[])?;
+    lenient.iter_mut().for_each(allow_overlap);
+    install_crds(&lab, &lenient)?;
     let link = |number: u8| json!({"number": number, "network": "10.0.0.0/24"});
     let cluster = |name: &str| {
         json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveCluster",
@@ -63,7 +74,7 @@ fn a_stored_cluster_with_overlapping_links_can_be_updated() -> Result<()> {
         let input = cluster("new").to_string();
         let sent = create.and_then(|mut it| command::run_with_input(&mut it, input.as_bytes()));
         let answer = sent.unwrap_or_else(|error| format!("{error:#}"));
-        if answer.contains("the networks of two links overlap") { Ok(()) } else { Err(answer) }
+        if answer.contains(OVERLAP) { Ok(()) } else { Err(answer) }
     })?;
     lab.control_plane()?.apply(&cluster("stored"))?;
     for (patch, options) in [

@@ -78,7 +78,6 @@ fn with_progress(name: &str, build: impl FnOnce() -> Result<()>) -> Result<()> {
 }
 
 /// Returns a short hash of `text`, for use in an entry's name.
-#[must_use]
 pub fn tag(text: &str) -> String {
     let digest = Sha256::digest(text.as_bytes());
     digest.iter().take(6).map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat()

@@ -19,7 +19,6 @@ pub struct Output {
 
 impl Output {
     /// Whether the command exited with 0.
-    #[must_use]
     pub fn success(&self) -> bool {
         self.code == 0
     }

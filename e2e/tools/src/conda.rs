@@ -28,7 +28,6 @@ pub(crate) fn is_selected() -> bool {
 }
 
 /// Whether prebuilt binaries from conda-forge can be installed.
-#[must_use]
 pub fn is_available() -> bool {
     // A lab asks before each run of kubectl.
     static ANSWER: OnceLock<bool> = OnceLock::new();

@@ -52,7 +52,6 @@ pub enum Tool {
 
 impl Tool {
     /// The binary's file name.
-    #[must_use]
     pub fn name(self) -> &'static str {
         match self {
             Self::Etcd => "etcd",
@@ -114,7 +113,6 @@ pub fn from_source(tool: Tool) -> Result<PathBuf> {
 }
 
 /// Returns the directory of each Go module that builds one of these tools, with their main packages.
-#[must_use]
 pub fn sources(tools: &[Tool]) -> Vec<(PathBuf, Vec<&'static str>)> {
     let mut sources = Vec::new();
     for module in MODULES.iter().chain([&GITOPS]) {

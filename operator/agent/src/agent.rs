@@ -69,7 +69,6 @@ pub struct Inputs {
 
 impl Inputs {
     /// Creates inputs that no watchdog observes.
-    #[must_use]
     pub fn new(
         corosync: mpsc::UnboundedReceiver<CorosyncEvent>,
         wanted: mpsc::UnboundedReceiver<ApiUpdate>,
@@ -107,7 +106,6 @@ impl std::fmt::Debug for Agent {
 
 impl Agent {
     /// Creates an agent that has not observed its host yet.
-    #[must_use]
     pub fn new(
         host: Host,
         name: HostName,
@@ -133,32 +131,27 @@ impl Agent {
     }
 
     /// Sets how long after the last stage HA is re-armed.
-    #[must_use]
     pub fn arming_after(self, delay: Duration) -> Self {
         Self { repairs: Repairs::new(delay), ..self }
     }
 
     /// Enables the export of metrics to this sink.
-    #[must_use]
     pub fn with_metrics(self, sink: Arc<dyn MetricsSink>) -> Self {
         Self { metrics: Some(MetricsExporter::new(sink)), ..self }
     }
 
     /// Makes the agent keep the nodes' own files.
-    #[must_use]
     pub(crate) fn with_host_files(self) -> Self {
         Self { host_files: Some(HostFiles::default()), ..self }
     }
 
     /// Makes the agent notice a replacement of this server.
-    #[must_use]
     pub fn with_server(mut self, server: EnrolledServer, local: Arc<dyn LocalServer>) -> Self {
         self.env.identity.runs_server = local.id().as_ref() == Some(&server.id);
         Self { succession: Some(Succession::new(server, local)), ..self }
     }
 
     /// Makes the agent of a host that is not enrolled only observe, record and notify.
-    #[must_use]
     pub(crate) fn without_server(mut self) -> Self {
         self.env.api = ApiCache::without_server();
         self

@@ -32,7 +32,6 @@ pub use crate::exit::{MonitoringState, Verdict};
 use crate::output::program;
 
 /// Runs the command that the program's arguments name.
-#[must_use]
 pub fn main() -> ExitCode {
     pvecmctl::terminal::measure();
     exit::code(run())
@@ -52,7 +51,7 @@ fn run() -> anyhow::Result<Verdict> {
 fn parse(words: impl IntoIterator<Item: Into<OsString> + Clone>) -> Result<cli::Args, clap::Error> {
     let command = match program::current() {
         Program::Front => help::shortened(cli::Args::command()),
-        _ => help::grouped(cli::Args::command()),
+        Program::Plugin => help::grouped(cli::Args::command()),
     };
     cli::Args::from_arg_matches(&command.try_get_matches_from(words)?)
 }

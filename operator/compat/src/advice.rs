@@ -7,7 +7,7 @@ use std::path::Path;
 
 use clap::Command;
 use clap::error::{ContextKind, ErrorKind};
-use pvecm_core::reason::{Program, compat};
+use pvecm_core::reason::{Program, program};
 use pvecmctl::commands::entries;
 pub use pvecmctl::commands::{Target, route};
 use pvecmctl::forward::obstacle;
@@ -37,7 +37,6 @@ const EXAMPLES: [(&str, &str); 7] = [
 ];
 
 /// The path and contents of the files with this extension below these paths of the repository.
-#[must_use]
 pub fn files(paths: &[&str], wanted: &str) -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut paths = paths.iter().map(|path| root.join(path)).collect::<Vec<_>>();
@@ -75,7 +74,7 @@ fn sources() -> Vec<(String, String)> {
         // In the sources, a command may still lack the backticks with which it is printed.
         let code = code.replace(Program::Plugin.name(), Program::Front.name());
         let code = code.replace("\"pvecm-agent doctor", "\"pvecmctl doctor");
-        *text = compat::for_reader(Program::Front, &code);
+        *text = program::for_reader(Program::Front, &code);
     }
     sources
 }
@@ -117,7 +116,6 @@ fn fault(program: &Command, arguments: &[String], has_values: bool) -> Option<St
 /// Asserts that each command for this program parses, and that `pvecmctl` runs it from any node.
 /// Returns their number.
 #[track_caller]
-#[must_use]
 pub fn assert_advice_runs(target: Target, program: &Command) -> usize {
     let mut faults = Vec::new();
     let mut seen = 0;

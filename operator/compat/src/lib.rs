@@ -14,20 +14,11 @@ use std::path::{Path, PathBuf};
 /// The previous version, which is also the name of its directory in `stored/`.
 pub const PREVIOUS: &str = "e0d7b3d4";
 
-/// The first release. Agents still report their status under its CRDs.
-pub const FIRST: &str = "c930d4d";
-
-/// The second release. Agents still report their status under its CRDs.
-pub const SECOND: &str = "485d7cfc";
-
-/// The third release. Agents still report their status under its CRDs.
-pub const THIRD: &str = "d7d065f0";
-
-/// The fourth release. Agents still report their status under its CRDs.
-pub const FOURTH: &str = "071cf263";
-
-/// The fifth release. Agents still report their status under its CRDs.
-pub const FIFTH: &str = "85b297fa";
+const FIRST: &str = "c930d4d";
+const SECOND: &str = "485d7cfc";
+const THIRD: &str = "d7d065f0";
+const FOURTH: &str = "071cf263";
+const FIFTH: &str = "85b297fa";
 
 /// The versions whose directory in `stored/` has the agent's files and messages.
 pub const RELEASES: [&str; 6] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, PREVIOUS];
@@ -60,19 +51,16 @@ pub const VERSIONS: [&str; 7] = ["8a54704", FIRST, SECOND, THIRD, FOURTH, FIFTH,
 const RECORD: &str = "PVECM_RECORD_NAMES";
 
 /// The path of a file that a version wrote.
-#[must_use]
 pub fn stored_path(version: &str, file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("stored").join(version).join(file)
 }
 
 /// The content of a file that a version wrote.
-#[must_use]
 pub fn stored(version: &str, file: &str) -> String {
     read(&stored_path(version, file))
 }
 
 /// The names in `names/LIST.txt`.
-#[must_use]
 pub fn listed(list: &str) -> BTreeSet<String> {
     read(&list_path(list)).lines().map(str::to_owned).collect()
 }

@@ -7,7 +7,6 @@ use clap::{Arg, Command};
 use serde_json::Value;
 
 /// The fields of a JSON schema with their types and enum values, and which of them may be left out.
-#[must_use]
 pub fn schema(path: &str, node: &Value) -> Vec<String> {
     let mut names = vec![path.to_owned()];
     let kinds = items(&node["type"]).chain([&node["type"]]).filter_map(Value::as_str);
@@ -27,7 +26,6 @@ pub fn schema(path: &str, node: &Value) -> Vec<String> {
 }
 
 /// The paths of all keys in a JSON value.
-#[must_use]
 pub fn keys(path: &str, value: &Value) -> Vec<String> {
     let mut names = Vec::new();
     for (name, field) in value.as_object().into_iter().flatten() {
@@ -40,7 +38,6 @@ pub fn keys(path: &str, value: &Value) -> Vec<String> {
 }
 
 /// The subcommands, flags, environment variables and accepted values of a program.
-#[must_use]
 pub fn command_line(mut program: Command) -> Vec<String> {
     program.build();
     command(program.get_name(), &program)
@@ -74,7 +71,6 @@ fn argument(argument: &Arg) -> Vec<String> {
 }
 
 /// The metrics in Prometheus' text format with their types, labels and label values.
-#[must_use]
 pub fn metrics(exposition: &str) -> Vec<String> {
     let mut names = Vec::new();
     for line in exposition.lines() {

@@ -48,7 +48,6 @@ fn jittered(ceiling: Duration) -> Duration {
 }
 
 /// Randomises a period over half of its length, so that objects do not all resync at once.
-#[must_use]
 pub fn spread(period: Duration) -> Duration {
     period.mul_f64(0.75 + fastrand::f64() / 2.0)
 }

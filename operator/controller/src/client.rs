@@ -44,7 +44,6 @@ pub enum ApiError {
 
 impl ApiError {
     /// Whether a conditional write failed because the object has changed since it was read.
-    #[must_use]
     pub fn is_conflict(&self) -> bool {
         let Self::Refused(error) = self else { return false };
         matches!(error.as_ref(), kube::Error::Api(status) if status.is_conflict())
@@ -58,7 +57,6 @@ impl ApiError {
     /// Whether an admission policy denied the write because the API server has not loaded the
     /// policy's parameters yet. That lasts up to 30 s after the API server starts (Kubernetes issue
     /// 124237), and only the message distinguishes it from other denials.
-    #[must_use]
     pub fn is_policy_not_ready(&self) -> bool {
         let Self::Refused(error) = self else { return false };
         let kube::Error::Api(status) = error.as_ref() else { return false };
@@ -139,13 +137,11 @@ async fn within<T>(call: impl Future<Output = kube::Result<T>>) -> Result<T, Api
 
 impl ApiClient {
     /// Creates a client that writes only while `leadership` holds the lease.
-    #[must_use]
     pub const fn new(client: Client, leadership: Leadership) -> Self {
         Self { client, leadership }
     }
 
     /// Whether this process may write.
-    #[must_use]
     pub fn leads(&self) -> bool {
         self.leadership.holds()
     }

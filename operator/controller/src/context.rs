@@ -72,7 +72,6 @@ impl std::fmt::Debug for Context {
 
 impl Context {
     /// Creates the context with empty counters.
-    #[must_use]
     pub fn new(
         client: Client,
         leadership: Leadership,

@@ -99,7 +99,6 @@ impl Flags {
     }
 
     /// The name of this process in the lease: two processes must never share one.
-    #[must_use]
     pub fn identity(&self) -> String {
         let unique = format!("{:08x}", fastrand::u32(..));
         match &self.identity {

@@ -69,7 +69,6 @@ impl Leadership {
     }
 
     /// Whether this process holds the lease at this moment.
-    #[must_use]
     pub fn holds(&self) -> bool {
         self.held.borrow().holds()
     }
@@ -85,7 +84,6 @@ impl Leadership {
 
     /// Returns a handle that counts as the leader for a day, without an election.
     #[cfg(test)]
-    #[must_use]
     pub fn always() -> Self {
         let until = Some(Instant::now() + Duration::from_hours(24));
         Self::new(watch::channel(LeaseState { until, term: 1 }).1)
@@ -93,7 +91,6 @@ impl Leadership {
 
     /// Returns the handle of a standby replica, which is not the leader.
     #[cfg(test)]
-    #[must_use]
     pub fn never() -> Self {
         Self::new(watch::channel(LeaseState::default()).1)
     }
@@ -134,7 +131,6 @@ pub struct Claim {
 
 impl Claim {
     /// Creates a candidate that does not hold the lease yet, and its [`Leadership`] handle.
-    #[must_use]
     pub fn new(
         client: Client,
         namespace: &str,
@@ -154,14 +150,12 @@ impl Claim {
     }
 
     /// Returns the agents' heartbeats, which are not blamed for an outage of the API server.
-    #[must_use]
     pub fn heartbeats(&self) -> Arc<Heartbeats> {
         self.beats.clone()
     }
 
     /// Returns a counter of detected restores of etcd from a backup. They show as a lower
     /// `resourceVersion` of the lease, which is polled constantly.
-    #[must_use]
     pub fn restores(&self) -> watch::Receiver<u64> {
         self.restores.subscribe()
     }

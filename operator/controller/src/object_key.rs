@@ -15,7 +15,6 @@ macro_rules! key_type {
 
         impl $name {
             /// The key of this object.
-            #[must_use]
             pub fn new(namespace: &str, name: &str) -> Self {
                 Self { namespace: namespace.to_owned(), name: name.to_owned() }
             }

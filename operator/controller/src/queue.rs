@@ -61,7 +61,6 @@ pub struct Queue<K> {
 
 impl<K: Hash + Eq + Clone + Display + Send + Unpin + 'static> Queue<K> {
     /// Creates an empty queue and its trigger handle.
-    #[must_use]
     pub fn new() -> (Self, Triggers<K>) {
         let (sender, requests) = unbounded_channel();
         let triggers = Triggers(sender);

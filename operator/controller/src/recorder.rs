@@ -31,7 +31,6 @@ impl std::fmt::Debug for EventRecorder {
 
 impl EventRecorder {
     /// A recorder that has published nothing yet.
-    #[must_use]
     pub fn new(client: Client, reporter: Reporter) -> Self {
         Self { client, reporter, by_message: Mutex::new(LruCache::new(MESSAGES)) }
     }

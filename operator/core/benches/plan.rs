@@ -14,11 +14,13 @@ use pvecm_core::conf::{
     Config, Document, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form,
     values_at_start,
 };
-use pvecm_core::guard::guard;
+use pvecm_core::guard::prove;
+use pvecm_core::health::HostHealth;
 use pvecm_core::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
-use pvecm_core::plan::plan;
+use pvecm_core::plan::propose;
 use pvecm_core::pve::ha::HaState;
 use pvecm_core::pve::inventory::InventoryState;
+use pvecm_core::situation::Situation;
 use pvecm_core::situation::desired::{
     Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, MaxRisk, Removal,
     Rollout,
@@ -63,12 +65,13 @@ fn main() {
 }
 
 fn measure(name: &str, nodes: u32, World { desired, observed }: &World) {
-    let planned = plan(desired, observed);
+    let situation = Situation::new(desired, observed);
+    let planned = propose(situation);
     assert_eq!(planned.plan.is_none(), name == "nothing", "{}", planned.report.sentence);
     let stages = planned.plan.as_ref().map_or(0, |plan| plan.stages.len());
-    let planning = times(|| (), |()| drop(black_box(plan(black_box(desired), observed))));
+    let planning = times(|| (), |()| drop(black_box(propose(black_box(situation)))));
     let proving = planned.plan.map(|plan| {
-        times(|| plan.clone(), |plan| drop(black_box(guard(plan, desired, observed).unwrap())))
+        times(|| plan.clone(), |plan| drop(black_box(prove(plan, situation).unwrap())))
     });
     let (proved, late) = proving.unwrap_or_default();
     println!("{nodes} {name} {stages} {:.1} {:.1} {proved:.1} {late:.1}", planning.0, planning.1);
@@ -184,6 +187,9 @@ fn machine(n: u32) -> HostView {
         lives_alone: false,
         may_share: BTreeSet::new(),
         import: pvecm_core::pve::guest_import::ImportView::default(),
+        health: HostHealth::default(),
+        catalog: None,
+        settings: None,
         pmxcfs_file: None,
         disk_file: None,
         datacenter: None,
@@ -204,7 +210,7 @@ fn machine(n: u32) -> HostView {
         started_with: BTreeMap::new(),
         tombstones: BTreeSet::new(),
         applied: None,
-        fitness: Fitness::default(),
+        fitness: Fitness::assumed(),
     }
 }
 

@@ -37,7 +37,6 @@ pub struct NodeId(u32);
 
 impl NodeId {
     /// Returns the number.
-    #[must_use]
     pub const fn get(self) -> u32 {
         self.0
     }
@@ -72,7 +71,6 @@ impl LinkNumber {
     pub const ZERO: Self = Self(0);
 
     /// Returns the number.
-    #[must_use]
     pub const fn get(self) -> u8 {
         self.0
     }
@@ -114,7 +112,6 @@ pub struct ConfigVersion(pub u64);
 
 impl ConfigVersion {
     /// The version after this one.
-    #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0 + 1)
     }
@@ -136,7 +133,6 @@ pub struct ChangeNumber(pub u64);
 
 impl ChangeNumber {
     /// The number after this one.
-    #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0 + 1)
     }
@@ -155,7 +151,6 @@ pub struct Digest([u8; 32]);
 
 impl Digest {
     /// The digest of these bytes.
-    #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         Self(Sha256::digest(bytes).into())
     }
@@ -223,7 +218,6 @@ pub struct Fingerprint([u8; 8]);
 
 impl Fingerprint {
     /// The fingerprint of a key.
-    #[must_use]
     pub fn of(key: &[u8]) -> Self {
         let whole =
             Sha256::new_with_prefix(b"pvecm: fingerprint of an authkey\0").chain_update(key);
@@ -289,7 +283,6 @@ macro_rules! name_type {
             pub const LONGEST: usize = $longest;
 
             /// Returns the name as a string.
-            #[must_use]
             pub fn as_str(&self) -> &str {
                 &self.0
             }

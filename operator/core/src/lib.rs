@@ -12,18 +12,15 @@
 //! - what is wrong, and what would be: [`health`], [`whatif`];
 //! - a change: [`plan`](mod@plan) creates it, [`guard`](mod@guard) checks it, and [`rollout`]
 //!   decides when each stage starts. Each kind of change has its planner, guards and checks in one
-//!   folder of the private module `kinds`. [`reason`] names why a change cannot start;
+//!   folder of [`kinds`]. [`reason`] names why a change cannot start;
 //! - the hosts: they agree on each stage with [`protocol`], and [`node`] has the decisions of one.
-//!
-//! The deprecated modules are the paths of earlier releases.
 
 pub mod change;
-mod compat;
 pub mod conf;
 pub mod guard;
 pub mod health;
 pub mod ids;
-mod kinds;
+pub mod kinds;
 pub mod net;
 pub mod node;
 pub mod plan;
@@ -33,6 +30,3 @@ pub mod reason;
 pub mod rollout;
 pub mod situation;
 pub mod whatif;
-
-#[allow(deprecated, reason = "keeps the paths of earlier releases")]
-pub use compat::modules::*;

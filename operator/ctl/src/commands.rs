@@ -179,7 +179,6 @@ pub(crate) fn exists(word: &str) -> bool {
 
 /// The program for these arguments of `pvecmctl`, and its own arguments. An unknown command goes to
 /// the plugin, which may be newer and suggests similar ones.
-#[must_use]
 pub fn route<Word: AsRef<OsStr>>(words: &[Word]) -> (Target, &[Word]) {
     match words.first().and_then(|word| word.as_ref().to_str()) {
         Some("doctor" | "files" | "host-edits" | "host-files" | "enrol" | "try" | "observe") => {

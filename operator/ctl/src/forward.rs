@@ -120,7 +120,6 @@ fn reachable_node<'a>(
 }
 
 /// Why these arguments would do something else on the server's node than the user means.
-#[must_use]
 pub fn obstacle(words: &[&str]) -> Option<&'static str> {
     let own = own_words(words);
     if own.contains(&"maintenance") && own.contains(&"each") && !own.contains(&"--dry-run") {

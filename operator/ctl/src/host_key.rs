@@ -20,14 +20,12 @@ const HISTORY_WITHIN: Duration = Duration::from_secs(30);
 pub(crate) struct Hangs;
 
 /// The file with a node's key. It does not exist before Proxmox VE 8.2, or while /etc/pve is down.
-#[must_use]
 pub fn file_of(node: &str) -> PathBuf {
     format!("/etc/pve/nodes/{node}/ssh_known_hosts").into()
 }
 
 /// The options of ssh that trust only the key in this file. Without a file, ssh looks the node's
 /// name up in its usual lists.
-#[must_use]
 pub fn options(node: &str, file: Option<&Path>) -> Vec<String> {
     let mut options = vec![format!("-oHostKeyAlias={node}")];
     if let Some(file) = file {

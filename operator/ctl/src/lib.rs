@@ -26,7 +26,6 @@ const INSTALLATION: &str = "On one node, run `apt install ./pvecm-server_*.deb` 
 const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
 
 /// Runs the command that the program's arguments name.
-#[must_use]
 pub fn main() -> ExitCode {
     let words: Vec<OsString> = std::env::args_os().skip(1).collect();
     run(&words).unwrap_or_else(|error| {

@@ -62,7 +62,6 @@ pub fn write(sheet: &Sheet<'_>, file: Option<&Path>) -> Result<String> {
 
 /// What to say if a command keeps the key. A shell that redirects the output has just emptied a file,
 /// which may have been the sheet.
-#[must_use]
 pub fn keep(recipient: &str) -> String {
     let kept = format!("The key stays {}, so no new sheet is written.", key_name(recipient));
     let path = default_path(recipient);

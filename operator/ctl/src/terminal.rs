@@ -22,13 +22,11 @@ pub fn measure() {
 }
 
 /// The number of columns. `None` if the output goes to a file or a pipe.
-#[must_use]
 pub fn width() -> Option<usize> {
     WIDTH.get().copied().flatten()
 }
 
 /// Breaks a line at spaces. A command between backticks stays whole, so that it can be copied.
-#[must_use]
 pub fn wrap(line: &str, width: usize, first_indent: &str, indent: &str) -> String {
     let options = Options::new(width)
         .break_words(false)

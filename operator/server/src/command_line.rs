@@ -16,7 +16,6 @@ const CONTROLLERS: [&str; 5] = [
 
 /// Returns a component's flags. `credentials` is the directory of a [`crate::Pki`], or one
 /// with copies of the files that the component needs.
-#[must_use]
 pub fn arguments(
     component: Component,
     config: &Config,

@@ -25,7 +25,6 @@ impl Component {
         [Self::Etcd, Self::ApiServer, Self::ControllerManager, Self::Operator];
 
     /// The file name of the binary.
-    #[must_use]
     pub const fn binary(self) -> &'static str {
         match self {
             Self::Etcd => "etcd",

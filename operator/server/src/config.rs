@@ -108,7 +108,6 @@ const fn default_backups() -> NonZeroU16 {
 
 impl Config {
     /// Returns the default settings for a server at this address.
-    #[must_use]
     pub const fn new(address: Address) -> Self {
         Self {
             address: Some(address),
@@ -138,7 +137,6 @@ impl Config {
     }
 
     /// Returns a commented `config.yaml` with the default settings.
-    #[must_use]
     pub fn template(address: Option<&Address>) -> String {
         let address = match address {
             Some(address) => format!("address: \"{address}\""),
@@ -176,14 +174,12 @@ page:
 
     /// Returns the address at which other machines reach the server now. A node whose name does not
     /// resolve has only its loopback address, and its server still starts.
-    #[must_use]
     pub fn current_address(&self) -> Address {
         let of_node = || Address::Ip(management_address().unwrap_or(Ipv4Addr::LOCALHOST.into()));
         self.address.clone().unwrap_or_else(of_node)
     }
 
     /// Returns the API server's URL for agents and administrators.
-    #[must_use]
     pub fn url(&self) -> String {
         match self.current_address() {
             Address::Ip(IpAddr::V6(ip)) => format!("https://[{ip}]:{}", self.port),
@@ -194,20 +190,17 @@ page:
     }
 
     /// Returns the name or address at which browsers reach the web page.
-    #[must_use]
     pub fn page_host(&self) -> String {
         let address = || self.pveproxy_address.map_or_else(|| self.current_address(), Address::Ip);
         self.page.name().map_or_else(|| address().to_string(), str::to_owned)
     }
 
     /// Returns the only address at which the web page listens, if it has one.
-    #[must_use]
     pub fn page_listen_address(&self) -> Option<IpAddr> {
         self.pveproxy_address.or(self.listen_address)
     }
 
     /// Returns the URL of the web page, if it is switched on.
-    #[must_use]
     pub fn page_url(&self) -> Option<String> {
         let host = self.page_host();
         let host = if host.contains(':') { format!("[{host}]") } else { host };
@@ -216,7 +209,6 @@ page:
 
     /// Returns the API server's URL for the server's own services, which must not depend on the
     /// network.
-    #[must_use]
     pub fn local_url(&self) -> String {
         format!("https://127.0.0.1:{}", self.port)
     }

@@ -12,7 +12,6 @@ use crate::{Config, NODE_SERVER_NAME, PVE_NAMESPACE};
 pub const NAME: &str = "pvecm-server";
 
 /// The name that a client verifies in place of the server's address, if that address can change.
-#[must_use]
 pub fn tls_server_name(config: &Config) -> Option<&'static str> {
     config.address.is_none().then_some(NODE_SERVER_NAME)
 }

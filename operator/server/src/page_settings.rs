@@ -84,7 +84,6 @@ impl PageSettings {
     }
 
     /// The administrator's own certificate, and its key.
-    #[must_use]
     pub fn own_files(&self) -> Option<[&Path; 2]> {
         self.tls.as_ref().map(|tls| [&*tls.certificate.0, &*tls.key.0])
     }

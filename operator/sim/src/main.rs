@@ -40,7 +40,7 @@ struct Args {
     #[arg(long, value_enum)]
     tale: Option<Scenario>,
     /// The optional features: none, or some of ha, qdevice, guests, restarts, typos, delnode,
-    /// formation, old-agents, edits, rescue, imports, repairs, host-edits, moved-link, divergence and
+    /// formation, edits, rescue, imports, repairs, host-edits, moved-link, divergence and
     /// maintenance, separated by commas. By default the seed chooses.
     #[arg(long, value_parser = Features::named)]
     features: Option<Features>,

@@ -7,13 +7,11 @@ pub struct Rng(u64);
 
 impl Rng {
     /// Creates the generator of a seed.
-    #[must_use]
     pub fn new(seed: u64) -> Self {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x5851_f42d_4c95_7f2d)
     }
 
     /// A second generator for a seed, whose sequence is independent of the first.
-    #[must_use]
     pub fn second(seed: u64) -> Self {
         Self(Self::new(!seed).next())
     }

@@ -60,7 +60,6 @@ pub struct Report {
 }
 
 /// Runs a seed.
-#[must_use]
 pub fn run(seed: u64, options: Options) -> Report {
     fastrand::seed(seed);
     let runtime = runtime();
@@ -130,7 +129,6 @@ async fn play(seed: u64, options: Options) -> Report {
 }
 
 /// Spawns the tasks that start agents, operators and boot checks.
-#[must_use]
 pub fn keep_all_running(shared: &Shared) -> [JoinHandle<()>; 3] {
     [
         tokio::spawn(agent::keep_running(shared.clone(), keys())),

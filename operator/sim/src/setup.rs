@@ -65,7 +65,6 @@ impl World {
     }
 
     /// The PveHost as the administrator applies it.
-    #[must_use]
     pub fn host_object(&self, at: usize) -> Value {
         let Host { name, declaration, may_share, qnetd, .. } = &self.hosts[at];
         let mut spec = json!({});

@@ -10,7 +10,6 @@ pub struct Trace {
 
 impl Trace {
     /// Creates an empty trace. The log is optional, because it costs more than the run itself.
-    #[must_use]
     pub fn new(log: bool) -> Self {
         Self { hash: 0xcbf2_9ce4_8422_2325, steps: 0, log: log.then(Vec::new) }
     }
@@ -34,19 +33,16 @@ impl Trace {
     }
 
     /// The hash of all steps.
-    #[must_use]
     pub const fn hash(&self) -> u64 {
         self.hash
     }
 
     /// The number of steps.
-    #[must_use]
     pub const fn steps(&self) -> u64 {
         self.steps
     }
 
     /// The log, which is empty unless it was requested.
-    #[must_use]
     pub fn log(&self) -> &[String] {
         self.log.as_deref().unwrap_or_default()
     }

@@ -88,7 +88,6 @@ fn connect(collector: &str, program: &'static str, host: Option<String>) -> anyh
 }
 
 /// Whether tracing is enabled.
-#[must_use]
 pub fn are_wanted() -> bool {
     SPANS.get().is_some()
 }

@@ -1272,7 +1272,7 @@ spec:
                 maxItems: 16
                 type: array
               features:
-                description: The optional parts of a plan that the agent supports. The operator uses one only if every host of the change lists it. `FormerMember` means that the host was made standalone manually.
+                description: '`Qdevice` if corosync-qdevice is installed. `FormerMember` if the host was made standalone manually.'
                 items:
                   maxLength: 64
                   minLength: 1
@@ -1399,7 +1399,7 @@ spec:
                 type: object
                 x-kubernetes-map-type: atomic
               health:
-                description: The results of the agent's health checks. An older agent reports none.
+                description: The results of the agent's health checks.
                 nullable: true
                 properties:
                   bootedAt:
@@ -1985,7 +1985,7 @@ spec:
                     nullable: true
                     properties:
                       cephObjects:
-                        description: Whether the obstacle is an objection of Ceph. An agent of an earlier release does not report it.
+                        description: Whether the obstacle is an objection of Ceph.
                         nullable: true
                         type: boolean
                       obstacle:
@@ -2937,6 +2937,13 @@ spec:
                 - writable
                 type: object
                 x-kubernetes-map-type: atomic
+              protocolLevel:
+                description: The level of the plans and messages that the agent knows. A change starts only if each of its hosts has the operator's level. Absent from agents before 0.4.0.
+                format: int32
+                maximum: 65535.0
+                minimum: 0.0
+                nullable: true
+                type: integer
               quorum:
                 description: Quorum and votes. Absent while corosync is not running.
                 nullable: true

@@ -20,7 +20,6 @@ const SECTIONS: [&str; 4] =
 
 impl ChangedSettings {
     /// One problem for each leftover that no change is going to revert.
-    #[must_use]
     pub fn problems(&self, cluster: &PveCluster, is_settled: bool) -> Vec<Problem> {
         let stays =
             |it: &&ChangedSetting| self.is_left_over(it) && (is_settled || !self.reverts(it));
@@ -66,8 +65,7 @@ impl ChangedSettings {
         };
         let name = cluster.name_any();
         let namespace = cluster.namespace().unwrap_or_default();
-        let mut subject = Subject::default();
-        subject.component = Some(field.clone());
+        let subject = Subject { component: Some(field.clone()), ..Subject::default() };
         if fields::shape(field) == NETWORK {
             let network = fields::list_keys(field).next().unwrap_or_default();
             let headline = format!("The nodes still have their addresses in {network}");

@@ -28,7 +28,6 @@ pub struct ChangedSettings {
 
 impl ChangedSettings {
     /// Updates the stored list with what the spec is about to change, and with manual edits.
-    #[must_use]
     pub fn of(cluster: &PveCluster, state: &ManagedCluster) -> Self {
         Self::recalling(cluster, state, Recollection::default())
     }
@@ -75,7 +74,6 @@ impl ChangedSettings {
 
     /// The list for the status. Only a cluster that matches its spec forgets a setting, because a file
     /// can have the earlier value before the daemons use it.
-    #[must_use]
     pub fn to_store(&self, is_settled: bool) -> Vec<ChangedSetting> {
         let is_needed = |entry: &&ChangedSetting| match self.stated.get(&entry.field) {
             Some(stated) => *stated != entry.before,
@@ -86,8 +84,6 @@ impl ChangedSettings {
 
     /// What the hosts are to remember, with the list of [`Self::to_store`]. `None` if they are to keep
     /// their present memory.
-    #[doc(hidden)]
-    #[must_use]
     pub fn memory(&self, is_settled: bool) -> Option<ClusterMemory> {
         self.recollection.to_keep(self.to_store(is_settled))
     }

@@ -20,7 +20,6 @@ impl ChangedSettings {
     }
 
     /// Says what each pending revert restores, because the spec does not show that.
-    #[must_use]
     pub fn pending_reverts(&self) -> Vec<String> {
         let mut remarks = Vec::new();
         for entry in self.entries.iter().filter(|it| self.reverts(it) && self.is_left_over(it)) {

@@ -1,7 +1,5 @@
 //! The reports that the operator has about a cluster.
 
-use std::collections::BTreeMap;
-
 use jiff::Timestamp;
 use pvecm_core::change::ConfText;
 use pvecm_core::conf::Config;
@@ -28,7 +26,6 @@ pub struct Cluster {
     nodes: u32,
     pub text: String,
     pub observed: ObservedCluster,
-    health: BTreeMap<HostName, HostHealth>,
     pub scope: Scope,
 }
 
@@ -83,8 +80,7 @@ impl Cluster {
     }
 
     pub fn problems(&self) -> Vec<Problem> {
-        let mut situation = Situation::of_hosts(&self.observed);
-        situation.health = &self.health;
+        let situation = Situation::of_hosts(&self.observed);
         find_problems(&Config::parse(&self.text).unwrap(), situation, &self.scope)
     }
 
@@ -93,7 +89,7 @@ impl Cluster {
     }
 
     pub fn health(&mut self, number: u32) -> &mut HostHealth {
-        self.health.entry(host_name(number)).or_default()
+        &mut self.host(number).health
     }
 
     fn install(&mut self, text: String) {

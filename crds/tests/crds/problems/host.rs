@@ -214,14 +214,16 @@ fn trust_files() -> TrustFiles {
         expires_secs: 365 * DAY_SECS,
         expires_on: "1971-01-01".to_owned(),
     };
-    let mut files = TrustFiles::default();
-    files.host_key = Some("ssh-rsa AAAAhost1".to_owned());
-    files.known_hosts = Some("n1 ssh-rsa AAAAhost1".to_owned());
-    files.root_key = Some(root_key(1));
-    files.cluster_keys = [1, 2, 3].map(root_key).concat();
-    files.accepted_keys.clone_from(&files.cluster_keys);
+    let keys = [1, 2, 3].map(root_key).concat();
     let authority = Some(certificate("authority"));
     let node = Some(certificate("n1"));
-    files.certificates = Some(NodeCertificates { authority, node, custom: None });
-    files
+    TrustFiles {
+        host_key: Some("ssh-rsa AAAAhost1".to_owned()),
+        known_hosts: Some("n1 ssh-rsa AAAAhost1".to_owned()),
+        root_key: Some(root_key(1)),
+        accepted_keys: keys.clone(),
+        cluster_keys: keys,
+        certificates: Some(NodeCertificates { authority, node, custom: None }),
+        ..TrustFiles::default()
+    }
 }

@@ -18,9 +18,7 @@ fn hosts(totem: &str, datacenter: &str) -> ManagedCluster {
     for view in cluster.observed.hosts.values_mut() {
         view.datacenter = Some(DatacenterView::of(datacenter.as_bytes()));
     }
-    let mut state = ManagedCluster::default();
-    state.observed = cluster.observed;
-    state
+    ManagedCluster { observed: cluster.observed, ..ManagedCluster::default() }
 }
 
 fn object(mut spec: Value, status: &Value) -> PveCluster {

@@ -105,8 +105,7 @@ fn after_unconfirmed_removal() -> Vec<Problem> {
     let mut cluster = cluster::Cluster::running(3);
     let removed = Tombstone::new("n4".parse().unwrap(), id(4), None, Departure::Removed);
     cluster.host(1).tombstones.extend([removed]);
-    let mut state = ManagedCluster::default();
-    state.observed = cluster.observed;
+    let mut state = ManagedCluster { observed: cluster.observed, ..ManagedCluster::default() };
     state.unconfirmed_removals.insert(cluster::host_name(4), "n4".to_owned());
     state.removal_problems()
 }

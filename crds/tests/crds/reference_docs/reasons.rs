@@ -2,7 +2,6 @@
 
 use pvecm_core::guard::Refusal;
 use pvecm_core::health::Code;
-use pvecm_core::plan::Blocker;
 use pvecm_core::reason::Cause;
 use pvecm_core::reason::Page;
 use pvecm_crds::condition::reason;
@@ -25,7 +24,7 @@ first stage. Later stages have [other checks](../concepts.md#what-is-checked-whe
                       guard refuses is not carried out:
 the PveCluster has the condition `Stalled` with one of these reasons, and a message that begins \
                       with *the plan is refused*. Nothing
-was written.";
+was written. A guard can also give a reason of [what stops a plan](blockers.md).";
 
 const OTHERS: &str = "# Reasons of conditions
 
@@ -37,10 +36,10 @@ These are the other reasons in the conditions of PveCluster and PveHost. Reasons
 fn the_reason_pages_match_the_help_texts() {
     check_page(
         "reference/blockers.md",
-        &render(BLOCKERS, &[Blocker::PAGES, Cause::PAGES].concat()),
+        &render(BLOCKERS, Cause::ROWS.iter().map(|cause| cause.page())),
     );
-    check_page("reference/guards.md", &render(GUARDS, Refusal::PAGES));
-    check_page("reference/reasons.md", &render(OTHERS, reason::PAGES));
+    check_page("reference/guards.md", &render(GUARDS, Cause::of_guards().map(Cause::page)));
+    check_page("reference/reasons.md", &render(OTHERS, reason::PAGES.iter()));
 }
 
 const PROBLEMS: &str = "# Problems
@@ -63,8 +62,8 @@ fn the_page_of_problems_has_every_code() {
 }
 
 /// Sorts the reasons alphabetically, because readers look them up by name.
-fn render(head: &str, pages: &[Page]) -> String {
-    let mut pages: Vec<&Page> = pages.iter().collect();
+fn render(head: &str, pages: impl Iterator<Item = &'static Page>) -> String {
+    let mut pages: Vec<&Page> = pages.collect();
     pages.sort_by_key(|page| page.reason);
     let mut text = format!(
         "{head}\n\n`kubectl pvecm explain CLUSTER` shows the current state, `kubectl pvecm \

@@ -29,7 +29,6 @@ impl Release {
     }
 
     /// Its code name.
-    #[must_use]
     pub const fn suite(self) -> &'static str {
         match self {
             Self::Debian12 => "bookworm",

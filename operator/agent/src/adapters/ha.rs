@@ -39,7 +39,6 @@ pub struct HaManager {
 
 impl HaManager {
     /// Creates the adapter for a pmxcfs mount point and a host name.
-    #[must_use]
     pub fn new(root: impl Into<PathBuf>, hostname: impl Into<HostName>) -> Self {
         Self { root: root.into(), hostname: hostname.into() }
     }

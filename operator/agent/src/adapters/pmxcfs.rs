@@ -41,7 +41,6 @@ pub struct RealPmxcfs {
 
 impl RealPmxcfs {
     /// Creates the adapter for a mount point and a host name.
-    #[must_use]
     pub fn new(root: impl Into<PathBuf>, hostname: impl Into<HostName>) -> Self {
         Self {
             root: root.into(),

@@ -39,7 +39,6 @@ impl LocalServer for InstalledServer {
 }
 
 /// Identifies a server by the key of its CA, which a renewal of the certificate keeps.
-#[must_use]
 pub fn id_of(authority: &str) -> String {
     let digest = match Certificate::from_pem(authority) {
         Ok(certificate) => Digest::of(
@@ -68,7 +67,6 @@ pub fn store_enrolled(server: &EnrolledServer) -> io::Result<()> {
 }
 
 /// The hosts and ports at which the server may be, the most likely first.
-#[must_use]
 pub fn endpoints(bootstrap: &Bootstrap) -> Vec<(String, u16)> {
     match read_json::<Vec<IpAddr>>(Path::new(SERVER_ADDRESSES_PATH)) {
         Stored::Found(addresses) => bootstrap.endpoints(&addresses),

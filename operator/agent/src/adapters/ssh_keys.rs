@@ -50,7 +50,6 @@ pub struct NodeTrust {
 
 impl NodeTrust {
     /// Creates the adapter with the standard paths.
-    #[must_use]
     pub fn new(cluster: RealPmxcfs) -> Self {
         Self {
             cluster,

@@ -22,13 +22,11 @@ pub struct StartBlock {
 
 impl StartBlock {
     /// Uses the agent's state directory, which the drop-in reads.
-    #[must_use]
     pub fn here() -> Self {
         Self::at(Path::new(STATE_FOLDER))
     }
 
     /// Uses the given state directory.
-    #[must_use]
     pub fn at(state: &Path) -> Self {
         Self { directory: state.join("held"), state: state.to_owned() }
     }

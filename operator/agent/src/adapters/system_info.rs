@@ -166,7 +166,6 @@ fn is_served(table: impl BufRead, port: u16) -> bool {
 }
 
 /// This machine's name up to the first dot.
-#[must_use]
 pub fn hostname() -> String {
     let full = nix::unistd::gethostname().unwrap_or_default();
     let full = full.to_string_lossy();

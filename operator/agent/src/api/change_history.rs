@@ -28,7 +28,6 @@ pub async fn left_by_changes(bootstrap_path: &Path) -> anyhow::Result<Vec<Said>>
 }
 
 /// Like [`left_by_changes`], for changes that were already fetched.
-#[must_use]
 pub fn left_for(host: &PveHost, mut all: Vec<&PveChange>) -> Vec<Said> {
     let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
     let claim = claim.map(|cluster| cluster.uid.as_str());

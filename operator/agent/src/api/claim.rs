@@ -7,7 +7,6 @@ use pvecm_crds::PveHost;
 use pvecm_crds::host::{AbsenceKind, NodeRootKey, PveHostStatus};
 
 /// Reads the values from this host's PveHost.
-#[must_use]
 pub fn facts_of(host: &PveHost) -> ClaimFacts {
     let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
     // An older operator does not set `removedAsDead`, so the administrator's declaration also

@@ -75,7 +75,6 @@ fn is_newer(bootstrap_path: &Path) -> bool {
 }
 
 /// Returns the bootstrap settings with the most recently renewed token and CA.
-#[must_use]
 pub fn renewed(bootstrap: &Bootstrap, bootstrap_path: &Path) -> Bootstrap {
     let mut now = bootstrap.clone();
     let stored = |name: &str| fs::read_to_string(Path::new(STATE_FOLDER).join(name)).ok();

@@ -179,7 +179,6 @@ fn is_about_a_certificate(error: &(dyn Error + 'static)) -> bool {
 }
 
 /// Returns the expiry time from the `exp` claim of a ServiceAccount token.
-#[must_use]
 pub fn token_end(token: &str) -> Option<Timestamp> {
     Timestamp::from_second(claims(token)?["exp"].as_i64()?).ok()
 }

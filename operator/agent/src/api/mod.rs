@@ -9,7 +9,6 @@ pub mod claim;
 mod connect;
 mod connectivity_check;
 mod node_server;
-mod older_crd;
 mod publish;
 mod serve;
 mod token;

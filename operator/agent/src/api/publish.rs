@@ -1,6 +1,5 @@
 //! Status and heartbeat, by server-side apply.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,7 +18,6 @@ use serde_json::json;
 use tokio::sync::watch;
 
 use super::call::{RETRY, in_time, wait_to_retry};
-use super::older_crd;
 use crate::host::backoff::Backoff;
 
 /// The name under which the agent owns fields.
@@ -54,20 +52,10 @@ pub(super) async fn publish(
 
 /// Returns whether the API server accepted the status.
 async fn apply(api: &Api<PveHost>, host: &str, status: &PveHostStatus) -> bool {
-    let mut status = Cow::Borrowed(status);
-    let mut done = patch_status(api, host, &status).await;
-    for step_back in older_crd::STEPS_BACK {
-        if !done.as_ref().is_err_and(older_crd::rejects_unknown_field) {
-            break;
-        }
-        tracing::warn!("the PveHost CRD is older than this agent, so some fields are not reported");
-        step_back(status.to_mut());
-        done = patch_status(api, host, &status).await;
-    }
     let failed = |error: &anyhow::Error| {
         tracing::warn!(error = format!("{error:#}"), "cannot publish the status");
     };
-    done.inspect_err(failed).is_ok()
+    patch_status(api, host, status).await.inspect_err(failed).is_ok()
 }
 
 async fn patch_status(
@@ -243,27 +231,6 @@ mod tests {
         });
         let api = Api::namespaced(Client::new(service, "pve"), "pve");
         let status = PveHostStatus { hostname: Some("\u{7f}".repeat(65)), ..Default::default() };
-        assert!(apply(&api, "n1", &status).await);
-    }
-
-    /// Without `features`, the planner would treat the host as one with the oldest agent.
-    #[tokio::test]
-    async fn under_the_previous_crd_only_the_fields_that_it_lacks_are_left_out() {
-        let service = tower::service_fn(async |request: Request<Body>| {
-            let body = request.into_body().collect_bytes().await.unwrap();
-            let sent: serde_json::Value = serde_yaml::from_slice(&body).unwrap();
-            assert_eq!(sent["status"]["features"], json!(["rescueLink"]));
-            let code = if sent["status"]["corosyncFeatures"].is_null() { 200 } else { 500 };
-            let message = ".status.corosyncFeatures: field not declared in schema";
-            let answer = json!({"status": "Failure", "code": code, "message": message});
-            Response::builder().status(code).body(Body::from(answer.to_string().into_bytes()))
-        });
-        let api = Api::namespaced(Client::new(service, "pve"), "pve");
-        let status = PveHostStatus {
-            features: vec!["rescueLink".to_owned()],
-            corosync_features: Some(vec!["pie".to_owned()]),
-            ..Default::default()
-        };
         assert!(apply(&api, "n1", &status).await);
     }
 }

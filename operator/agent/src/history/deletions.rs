@@ -129,13 +129,12 @@ impl Store {
         directories: &[&str],
         files: Vec<DeletedFile>,
     ) -> rusqlite::Result<()> {
-        let deletion = state.deletion.get_or_insert_with(|| {
-            let mut deletion = Deletion::default();
-            deletion.version = first.id - 1;
-            deletion.at = local_time(first.writing.time_secs);
-            directories[0].clone_into(&mut deletion.directory);
-            deletion.kind = kind;
-            deletion
+        let deletion = state.deletion.get_or_insert_with(|| Deletion {
+            version: first.id - 1,
+            at: local_time(first.writing.time_secs),
+            directory: directories[0].to_owned(),
+            kind,
+            ..Deletion::default()
         });
         deletion.version = deletion.version.min(first.id - 1);
         for directory in directories {

@@ -47,7 +47,6 @@ impl SealingKey {
     }
 
     /// Returns the public key.
-    #[must_use]
     pub fn public(&self) -> String {
         self.0.to_public().to_string()
     }

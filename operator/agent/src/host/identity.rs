@@ -26,7 +26,6 @@ pub struct Installed {
 impl Installed {
     /// Reads the installed versions. The timestamp is read first, so that a concurrent upgrade
     /// triggers another read.
-    #[must_use]
     pub fn read(machine: &dyn SystemInfo) -> Self {
         Self {
             changed: machine.packages_changed(),

@@ -41,7 +41,6 @@ impl LedgerFile {
     }
 
     /// Returns the ledger.
-    #[must_use]
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
     }

@@ -26,13 +26,11 @@ pub struct Observation {
 
 /// Observes the host, and waits for corosync and /etc/pve however long they take. Only jobs may do
 /// that.
-#[must_use]
 pub fn observe(host: &Host) -> HostState {
     with_local_facts(host, read_cluster_files(host, host.corosync.view()))
 }
 
 /// Observes the host without waiting for a source that hangs.
-#[must_use]
 pub fn observe_in_time(host: &Host, earlier: &HostState) -> Observation {
     ask_sources(host, earlier, read_cluster_files)
 }
@@ -143,7 +141,6 @@ pub(crate) fn may_have_authkey(host: &Host) -> bool {
 }
 
 /// The fingerprint of a key that corosync can use. `None` does not prove that the key is gone.
-#[must_use]
 pub fn fingerprint(host: &Host, file: DiskFile) -> Option<Fingerprint> {
     match read_fingerprint(host, file) {
         Stored::Found(fingerprint) => Some(fingerprint),
@@ -208,7 +205,6 @@ fn others(host: &Host, own: &str) -> BTreeMap<String, IpAddr> {
 }
 
 /// Observes the host, and leaves out what a silent source knows.
-#[must_use]
 pub fn observe_known(host: &Host) -> Observation {
     observe_in_time(host, &HostState::default())
 }

@@ -82,7 +82,6 @@ impl PathRequest {
     }
 
     /// Returns the traffic that a firewall must allow.
-    #[must_use]
     pub fn passage(&self, config: &Config, nics: &[InterfaceAddress]) -> Passage {
         let Self { link, own, address, .. } = self;
         Passage {
@@ -95,7 +94,6 @@ impl PathRequest {
 }
 
 /// Returns this node's paths that are in `new` but not in `old`, or all paths if there is no `old`.
-#[must_use]
 pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<PathRequest> {
     let Some(own) = new.node(me) else { return Vec::new() };
     let before = |id: NodeId| old.and_then(|old| old.node(id));
@@ -123,7 +121,6 @@ pub fn asks(new: &Config, old: Option<&Config>, me: NodeId) -> Vec<PathRequest> 
 }
 
 /// Returns this node's new local addresses, each with the first request that uses it.
-#[must_use]
 pub fn own_new<'a>(
     asks: &'a [PathRequest],
     nics: &'a [InterfaceAddress],
@@ -144,7 +141,6 @@ pub fn own_new<'a>(
 }
 
 /// Measures paths that are in use. An error says why a path could not be measured.
-#[must_use]
 pub fn measured(
     host: &Host,
     asks: &[PathRequest],

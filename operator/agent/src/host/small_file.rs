@@ -10,7 +10,6 @@ use crate::ports::{DiskFile, Host, Note};
 
 /// What a read has found. The errors name the file.
 #[derive(Debug)]
-#[must_use]
 pub(crate) enum Stored<T> {
     Found(T),
     Missing,

@@ -6,9 +6,9 @@ use std::net::{IpAddr, SocketAddr};
 use ipnet::IpNet;
 use pvecm_core::change::{HostAction, HostEdit};
 use pvecm_core::conf::{Config, Document};
+use pvecm_core::kinds::address::host::{Interface, Machine, PATHS};
 use pvecm_core::net::host_files::{EditRefusal, Settings};
 use pvecm_core::net::link_quality::Limits;
-use pvecm_core::node::address::{Interface, Machine, PATHS};
 use pvecm_core::situation::rehearsal::AddressMove;
 
 use super::trust::announce_address;

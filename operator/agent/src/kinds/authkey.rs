@@ -40,7 +40,6 @@ pub fn read(host: &Host, file: DiskFile) -> Result<Option<Secret>, StageError> {
 
 /// Returns the fingerprints of the active and the staged key before a rotation, or `None` if one is
 /// missing.
-#[must_use]
 pub fn laid(host: &Host) -> Option<Keys> {
     let old = fingerprint(host, DiskFile::Authkey)?;
     let new = fingerprint(host, DiskFile::NewAuthkey)?;
@@ -49,7 +48,6 @@ pub fn laid(host: &Host) -> Option<Keys> {
 
 /// Returns the key fingerprints of a running rotation, noting whether the old or the new key is now
 /// installed as corosync's authkey.
-#[must_use]
 pub fn installed(host: &Host, keys: Option<&Keys>) -> Option<Keys> {
     let keys = *keys?;
     let found = fingerprint(host, DiskFile::Authkey);
@@ -103,7 +101,6 @@ impl Exchange {
     }
 
     /// Hands the lock to the caller, which writes under it and then releases it.
-    #[must_use]
     pub fn take_lock(&self) -> Option<Box<dyn ConfLock>> {
         let mut state = guard(&self.0.lock);
         state.wanted = false;
@@ -161,7 +158,6 @@ impl Exchange {
 }
 
 /// Whether this host is currently in the quorate partition.
-#[must_use]
 pub fn has_quorum(host: &Host) -> bool {
     host.corosync.view().is_some_and(|view| view.quorate)
 }

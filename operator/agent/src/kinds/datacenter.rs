@@ -1,6 +1,6 @@
-//! Writes datacenter.cfg and rolls it back. [`pvecm_core::node::datacenter`] derives its contents.
+//! Writes datacenter.cfg and rolls it back. [`pvecm_core::kinds::datacenter::host`] derives its contents.
 
-use pvecm_core::node::datacenter::{Files, files};
+use pvecm_core::kinds::datacenter::host::{Files, files};
 use pvecm_core::node::failure::{CheckFailure, ManagedFile};
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::protocol::WhichConfig;

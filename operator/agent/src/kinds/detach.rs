@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use pvecm_core::change::Stage;
-use pvecm_core::node::detach::ha_guests;
+use pvecm_core::kinds::detach::host::ha_guests;
+use pvecm_core::kinds::remove::host::{nodelist, refuse_shared};
 use pvecm_core::node::failure::CheckFailure;
-use pvecm_core::node::removal::{nodelist, refuse_shared};
 
 use super::{ha, remove};
 use crate::host::inventory::read_inventory;

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use pvecm_core::change::Stage;
 use pvecm_core::ids::HostName;
+use pvecm_core::kinds::join::host::needs_joiner;
+use pvecm_core::kinds::remove::host::check_daemons_stopped;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::ledger::Pending;
 use pvecm_core::node::precheck::may_form;
-use pvecm_core::node::removal::check_daemons_stopped;
-use pvecm_core::node::verify::{check_applied, needs_joiner};
+use pvecm_core::node::verify::check_applied;
 use pvecm_core::protocol::Attempt;
 use pvecm_core::pve::guest_import::GuestImport;
 

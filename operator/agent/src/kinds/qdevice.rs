@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use pvecm_core::conf::Document;
 use pvecm_core::ids::ClusterName;
-use pvecm_core::node::qdevice::{
+use pvecm_core::kinds::qdevice::host::{
     check_before_start, check_may_stop, check_no_votes, check_not_configured, check_votes,
     needs_start,
 };
@@ -32,7 +32,6 @@ pub struct CertificateSubject<'a> {
 
 impl<'a> CertificateSubject<'a> {
     /// Builds the subject from the fields of an action.
-    #[must_use]
     pub const fn new(
         cluster: &'a ClusterName,
         authority: &'a str,

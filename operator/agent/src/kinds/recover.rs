@@ -14,8 +14,8 @@
 use std::collections::BTreeSet;
 
 use pvecm_core::ids::NodeId;
+use pvecm_core::kinds::recover::host::Recovery;
 use pvecm_core::node::precheck::parent_is_on_disk;
-use pvecm_core::node::recovery::Recovery;
 
 use crate::host::observe::observe;
 use crate::host::operations::expect_nodelist_votes;

@@ -4,9 +4,10 @@
 //! pmxcfs writes the same local file whenever /etc/pve/corosync.conf changes. So the agent writes
 //! it only under Proxmox VE's lock. Otherwise it could overwrite a newer version with an older one.
 
+use pvecm_core::kinds::refresh::host::{check_reloaded, has_pings};
 use pvecm_core::node::failure::ManagedFile;
 use pvecm_core::node::state::HostState;
-use pvecm_core::node::verify::{check_contents, check_reloaded, has_pings};
+use pvecm_core::node::verify::check_contents;
 
 use crate::host::observe::observe;
 use crate::ports::{DiskFile, FileOperation, Host, Rejected};

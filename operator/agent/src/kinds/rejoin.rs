@@ -1,6 +1,6 @@
 //! Brings this host back into its cluster, with the cluster's corosync.conf and authkey.
 
-use pvecm_core::node::rejoin::{has_rejoined, may_rejoin, only_lacks_address, stays_alone};
+use pvecm_core::kinds::rejoin::host::{has_rejoined, may_rejoin, only_lacks_address, stays_alone};
 use pvecm_core::node::verify::runs;
 use zeroize::Zeroizing;
 

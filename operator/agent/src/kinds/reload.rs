@@ -1,8 +1,8 @@
 //! The checks of a member before the members write corosync.conf and reload it.
 
 use pvecm_core::ids::NodeId;
+use pvecm_core::kinds::remove::host::check_removed_nodes_stopped;
 use pvecm_core::node::ledger::Pending;
-use pvecm_core::node::removal::check_removed_nodes_stopped;
 use pvecm_core::node::state::HostState;
 
 use super::authkey;

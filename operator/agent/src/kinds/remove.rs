@@ -10,11 +10,11 @@ use std::collections::BTreeSet;
 use pvecm_core::change::{Departure, Risk, Stage, Tombstone};
 use pvecm_core::conf::Config;
 use pvecm_core::ids::NodeName;
-use pvecm_core::node::failure::CheckFailure;
-use pvecm_core::node::removal::{
+use pvecm_core::kinds::remove::host::{
     allows_removal, check_all_nodes_online, check_may_archive, check_may_separate, check_may_stop,
     check_no_guests_left, check_standalone, nodelist, refuse_shared,
 };
+use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::pve::latin1;
 use pvecm_core::pve::references::{Reference, ReferenceKind, remove_node};
 use pvecm_core::situation::separation::outlasts_removal;

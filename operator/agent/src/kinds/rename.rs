@@ -7,10 +7,10 @@ use std::io;
 use pvecm_core::change::HostAction;
 use pvecm_core::conf::Config;
 use pvecm_core::ids::NodeName;
-use pvecm_core::net::host_files::{EditRefusal, Files, RENAMING, renaming};
-use pvecm_core::node::rename::{
+use pvecm_core::kinds::rename::host::{
     CARRIED_OVER, DEPENDENTS, PATHS, changes, check_name_unused, check_resolves, obstacles,
 };
+use pvecm_core::net::host_files::{EditRefusal, Files, RENAMING, renaming};
 use pvecm_core::pve::history::guest::{Operation, Timeline, permit};
 use pvecm_core::pve::history::paths::configured_guest;
 use pvecm_core::pve::references::rename_node;

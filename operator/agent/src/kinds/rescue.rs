@@ -7,13 +7,13 @@ use std::io;
 use futures::FutureExt;
 use pvecm_core::change::{ConfText, Stage};
 use pvecm_core::conf::Config;
-use pvecm_core::node::boot_check::Idle;
-use pvecm_core::node::failure::{CheckFailure, ManagedFile};
-use pvecm_core::node::rescue::{
+use pvecm_core::kinds::rescue::host::{
     Step, has_met_rollback, is_rolled_back, may_load, may_replace, must_stay, new_links, next_step,
     nodes,
 };
-use pvecm_core::node::stall::{PmxcfsProgress, Sample, StallWatch, Stuck};
+use pvecm_core::kinds::rescue::stall::{PmxcfsProgress, Sample, StallWatch, Stuck};
+use pvecm_core::node::boot_check::Idle;
+use pvecm_core::node::failure::{CheckFailure, ManagedFile};
 use pvecm_core::node::verify::check_contents;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;

@@ -2,8 +2,9 @@
 
 use pvecm_core::change::{Stage, StageKind};
 use pvecm_core::ids::NodeId;
+use pvecm_core::kinds::restart::host::is_restarted;
 use pvecm_core::node::failure::CheckFailure;
-use pvecm_core::node::verify::{check_applied, is_restarted};
+use pvecm_core::node::verify::check_applied;
 use pvecm_core::protocol::WhichConfig;
 
 use crate::host::observe::observe;

@@ -3,9 +3,9 @@
 
 use pvecm_core::change::Stage;
 use pvecm_core::conf::Config;
+use pvecm_core::kinds::rescue::host::nodes;
+use pvecm_core::kinds::reunite::host::{has_regained_quorum, is_reunited, may_replace};
 use pvecm_core::node::failure::{CheckFailure, ManagedFile};
-use pvecm_core::node::rescue::nodes;
-use pvecm_core::node::reunion::{has_regained_quorum, is_reunited, may_replace};
 use pvecm_core::node::verify::check_contents;
 
 use super::refresh::keep;

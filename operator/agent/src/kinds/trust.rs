@@ -1,7 +1,7 @@
 //! Corrects /etc/hosts, and renews this node's SSH keys, its certificate and the cluster's authority.
 
 use pvecm_core::change::MovedName;
-use pvecm_core::node::trust::corrected_hosts;
+use pvecm_core::kinds::trust::host::corrected_hosts;
 
 use super::refresh::keep;
 use crate::host::observe::observe;

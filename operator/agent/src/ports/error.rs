@@ -150,7 +150,6 @@ pub enum CommandError {
 
 impl CommandError {
     /// Names the command that failed.
-    #[must_use]
     pub fn of(self, command: impl Into<String>) -> HostError {
         HostError::Command { command: command.into(), source: self }
     }

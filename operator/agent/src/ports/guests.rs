@@ -63,7 +63,6 @@ pub struct SetCommand {
 
 impl SetCommand {
     /// The command line for a shell, without the digest.
-    #[must_use]
     pub fn line(&self) -> String {
         let program = if self.is_container { "pct" } else { "qm" };
         let mut line = format!("{program} set {}", self.guest);

@@ -92,7 +92,6 @@ impl std::fmt::Debug for Host {
 impl Host {
     /// A host in which one value implements all the access traits, as in the simulation and in
     /// tests.
-    #[must_use]
     pub fn of<P>(own: &Arc<P>) -> Self
     where
         P: Corosync + Pmxcfs + DatacenterFile + NodeFiles + HighAvailability + Disk + Services,

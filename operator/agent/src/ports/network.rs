@@ -38,7 +38,6 @@ pub enum Reach {
 
 impl Reach {
     /// Whether the peer answered anything.
-    #[must_use]
     pub const fn is_answered(&self) -> bool {
         match self {
             Self::Ping(_) | Self::Tcp(_) | Self::Neighbour(_) => true,
@@ -47,7 +46,6 @@ impl Reach {
     }
 
     /// Describes a measured loss that is far above the limit.
-    #[must_use]
     pub fn heavy_loss(&self, limits: Limits) -> Option<String> {
         match self {
             Self::Ping(measured) | Self::Tcp(measured) => measured.heavy_loss(limits),

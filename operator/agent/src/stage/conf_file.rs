@@ -6,11 +6,12 @@ use std::io;
 use pvecm_core::change::Stage;
 use pvecm_core::conf::Document;
 use pvecm_core::ids::ConfigVersion;
+use pvecm_core::kinds::checks::must_stay;
+use pvecm_core::kinds::remove::host::check_removed_nodes_stopped;
 use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::failure::{CheckFailure, ManagedFile};
 use pvecm_core::node::precheck::links_are_connected;
-use pvecm_core::node::removal::check_removed_nodes_stopped;
-use pvecm_core::node::verify::{must_stay, which};
+use pvecm_core::node::verify::which;
 use pvecm_core::protocol::WhichConfig;
 
 use super::error::StageError;

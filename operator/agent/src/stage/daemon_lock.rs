@@ -32,7 +32,6 @@ pub struct DaemonTicket {
 
 impl DaemonLock {
     /// Issues the next ticket. This supersedes all earlier tickets, even of running jobs.
-    #[must_use]
     pub fn next(&self) -> DaemonTicket {
         let number = self.newest.fetch_add(1, Ordering::SeqCst) + 1;
         DaemonTicket { number, queue: self.clone() }
@@ -41,7 +40,6 @@ impl DaemonLock {
 
 impl DaemonTicket {
     /// Whether a later job has superseded this one, which should then stop waiting.
-    #[must_use]
     pub fn is_over(&self) -> bool {
         self.queue.newest.load(Ordering::SeqCst) != self.number
     }

@@ -1,6 +1,6 @@
 //! Starts and stops corosync and pmxcfs.
 
-use pvecm_core::node::removal::check_daemons_stopped;
+use pvecm_core::kinds::remove::host::check_daemons_stopped;
 
 use super::error::StageError;
 use super::task::Task;

@@ -215,7 +215,6 @@ fn warn_unmeasured(peer: &Peer, cause: &str) {
 
 /// Formats a failed check after a stage. For a disconnected link it adds the rule that a firewall
 /// needs. A firewall is the likely cause, because a dead path is usually refused earlier.
-#[must_use]
 pub fn with_firewall_hint(failure: &CheckFailure, me: NodeId, observed: &HostState) -> String {
     let hint = || {
         let CheckFailure::LinkDown { link, node } = *failure else { return None };

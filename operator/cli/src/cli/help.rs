@@ -243,7 +243,7 @@ pub fn for_reader(text: &str) -> String {
     let program = crate::output::program::current();
     let text = text.replace("Usage: kubectl pvecm", &format!("Usage: {program}"));
     let text = text.replace("  kubectl pvecm", &format!("  {program}"));
-    pvecm_core::reason::compat::for_reader(program, &text)
+    pvecm_core::reason::program::for_reader(program, &text)
 }
 
 /// Lists the top-level commands by task. clap has only one heading for them.

@@ -2,6 +2,7 @@
 
 use kube::{Client, ResourceExt as _};
 use pvecm_core::health::Code;
+use pvecm_core::reason::Cause;
 use pvecm_core::reason::Page;
 use pvecm_crds::PveCluster;
 use pvecm_crds::condition::{kind, reason};
@@ -109,7 +110,7 @@ const MATTERS: [(&str, &[&str]); 8] = [
 /// Explains a cluster, or a reason.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     if let Some(reason) = &args.reason {
-        let Some(page) = page(reason, "") else {
+        let Some(page) = page(reason) else {
             refuse!("`{reason}` is not a known reason; copy it from `kubectl pvecm status`");
         };
         let mut text = Text::default();
@@ -146,9 +147,9 @@ async fn expected(client: &Client, namespace: &str, cluster: PveCluster) -> Opti
     Some(Expected { reason: page.reason, sentence: step.status.to_string(), page })
 }
 
-fn page(reason: &str, sentence: &str) -> Option<&'static Page> {
+fn page(reason: &str) -> Option<&'static Page> {
     let of_problem = || Code::ALL.iter().map(|code| code.page()).find(|page| page.reason == reason);
-    Page::of(reason, sentence).or_else(|| reason::page(reason)).or_else(of_problem)
+    Cause::named(reason).map(Cause::page).or_else(|| reason::page(reason)).or_else(of_problem)
 }
 
 /// Explains a cluster. The warning that no operator is running replaces any other doubt about the
@@ -174,13 +175,7 @@ fn explain(cluster: &PveCluster) -> Explanation {
         let reason = found.reason.clone();
         let sentence = found.message.clone();
         let is_symptom = is_symptom(cluster, condition, &reason);
-        matters.push(Matter {
-            condition,
-            page: page(&reason, &sentence),
-            reason,
-            sentence,
-            is_symptom,
-        });
+        matters.push(Matter { condition, page: page(&reason), reason, sentence, is_symptom });
     }
     let stale = stale(cluster);
     let absences = absence::sentences(&status);
@@ -241,7 +236,6 @@ fn help(page: &Page) -> Vec<(&'static str, String)> {
 #[cfg(test)]
 mod tests {
     use pvecm_core::guard::Refusal;
-    use pvecm_core::plan::Blocker;
     use serde_json::{Value, json};
 
     use super::*;
@@ -268,14 +262,14 @@ mod tests {
 
     #[test]
     fn every_blocker_is_explained() {
-        let explained = Blocker::PAGES.iter().map(|page| stalled(page.reason, "n2 ..."));
+        let explained = Cause::ROWS.iter().map(|cause| stalled(cause.reason(), "n2 ..."));
         insta::assert_snapshot!(explained.collect::<Vec<_>>().join("\n"));
     }
 
     #[test]
     fn every_guard_is_explained() {
         let sentence = format!("{}...", Refusal::BEGINS);
-        let explained = Refusal::PAGES.iter().map(|page| stalled(page.reason, &sentence));
+        let explained = Cause::of_guards().map(|cause| stalled(cause.reason(), &sentence));
         insta::assert_snapshot!(explained.collect::<Vec<_>>().join("\n"));
     }
 
@@ -306,7 +300,7 @@ mod tests {
         let text = shown(&explained).to_string();
         assert!(text.starts_with("n3 is offline since") && !text.contains("Stalled"), "{text}");
         assert_eq!(json!(explained)["matters"][0]["reason"], "HostNotConnected");
-        assert!(page("NodeOffline", "").is_some());
+        assert!(page("NodeOffline").is_some());
     }
 
     #[test]

@@ -12,7 +12,7 @@ use pvecm_core::conf::Document;
 use pvecm_core::conf::edit::remove_device;
 use pvecm_core::ids::HostName;
 use pvecm_core::plan::adopt::{
-    Adoption, Finding, Kind, adopt, adopt_broken, adopt_with_health, choose, places, read_alone,
+    Adoption, Finding, Kind, adopt, adopt_broken, choose, places, read_alone,
 };
 use pvecm_core::situation::observed::HostView;
 use pvecm_crds::decode::Decoded;
@@ -108,7 +108,7 @@ fn of_file(name: &str, conf: &Input, known: Option<&Input>) -> anyhow::Result<Im
         let adoption = Adoption { desired: None, findings: read_alone(&text) };
         return Import::of(name, None, &BTreeMap::new(), &adoption);
     };
-    let mut import = Import::of(name, None, &hosts, &adopt(&hosts))?;
+    let mut import = Import::of(name, None, &hosts, &adopt(&hosts, None))?;
     import.report.push(
         "assumed: every member runs this corosync.conf, is quorate and has all links connected"
             .to_owned(),
@@ -137,7 +137,6 @@ impl Import {
         let changes: Vec<_> = changes.iter().collect();
         let uid = existing.as_ref().and_then(PveCluster::uid).unwrap_or_default();
         let mut all = BTreeMap::new();
-        let mut health = BTreeMap::new();
         for host in &found {
             match host.name_any().parse::<HostName>() {
                 // Convert one host at a time, because the change numbers and `config_version`s of
@@ -146,17 +145,13 @@ impl Import {
                     let one = [(&name, host, live::is_connected(host))];
                     let now = Timestamp::now();
                     all.extend(convert::observed_with_unreadable(one, &changes, &uid, now).hosts);
-                    health.extend(host.status.as_ref().map(|it| (name, convert::host_health(it))));
                 }
                 Err(error) => output::note(format!("warning: a PveHost is skipped: {error}")),
             }
         }
         let hosts = chosen(all, name, members)?;
-        let adoption = if is_broken {
-            adopt_broken(&hosts)
-        } else {
-            adopt_with_health(&hosts, &health, Some(namespace))
-        };
+        let adoption =
+            if is_broken { adopt_broken(&hosts) } else { adopt(&hosts, Some(namespace)) };
         let mut import = Self::of(name, Some(namespace), &hosts, &adoption)?;
         if is_broken && import.adopted.is_some() {
             import.report[0] = format!("{name} has problems. No change starts without approval.");
@@ -189,7 +184,7 @@ impl Import {
         for view in members.values_mut() {
             view.addresses = view.addresses.iter().map(with_prefix).collect::<Result<_, _>>()?;
         }
-        let adoption = adopt(&members);
+        let adoption = adopt(&members, None);
         for finding in adoption.findings.iter().filter(|it| it.kind == Kind::Unmanaged) {
             output::note(format!("not taken from the old corosync.conf: {}", finding.sentence));
         }
@@ -308,8 +303,9 @@ fn schema_refusals(object: &Value) -> anyhow::Result<Vec<String>> {
 
 #[cfg(test)]
 pub mod tests {
-    use pvecm_core::plan::{State, plan};
+    use pvecm_core::plan::{State, propose};
     use pvecm_core::pve::datacenter::DatacenterView;
+    use pvecm_core::situation::Situation;
     use serde_json::json;
 
     use super::*;
@@ -338,7 +334,7 @@ pub mod tests {
             let object = json!({
                 "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
                 "metadata": {"name": format!("n{n}")}, "spec": {},
-                "status": {"hostname": format!("n{n}"), "addresses": addresses,
+                "status": {"hostname": format!("n{n}"), "protocolLevel": 1, "addresses": addresses,
                            "files": {"pmxcfs": file, "disk": file},
                            "running": {"configVersion": 7},
                            "membership": {"ringId": "1.5", "members": members, "localNodeId": n},
@@ -360,7 +356,7 @@ pub mod tests {
     /// The import of a cluster with the nodes n1 to n3.
     pub fn grown() -> Import {
         let hosts = views(GROWN, 1..=3);
-        Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap()
+        Import::of("grown", None, &hosts, &adopt(&hosts, None)).unwrap()
     }
 
     #[test]
@@ -368,7 +364,7 @@ pub mod tests {
         let mut all = String::new();
         for (name, text) in ALL {
             let hosts = views(text, if text.contains("n3") { 1..=3 } else { 1..=2 });
-            let import = Import::of(name, Some("pve"), &hosts, &adopt(&hosts)).unwrap();
+            let import = Import::of(name, Some("pve"), &hosts, &adopt(&hosts, None)).unwrap();
             all.push_str(&format!("{}\n", import.as_yaml().unwrap()));
         }
         insta::assert_snapshot!(all);
@@ -379,13 +375,13 @@ pub mod tests {
         for (name, text) in ALL.into_iter().filter(|(name, _)| *name != "old") {
             let hosts = views(text, if text.contains("n3") { 1..=3 } else { 1..=2 });
             // Use another object name, so that `clusterName` must be set.
-            let import = Import::of("other", None, &hosts, &adopt(&hosts)).unwrap();
+            let import = Import::of("other", None, &hosts, &adopt(&hosts, None)).unwrap();
             let written: PveCluster = yaml::read(&import.as_yaml().unwrap()).unwrap();
             assert_eq!(written.spec.cluster_name.as_deref(), Some(name));
             let desired = convert::desired(&written).unwrap();
             let observed =
                 pvecm_core::situation::observed::ObservedCluster { hosts, ..Default::default() };
-            let report = plan(&desired, &observed).report;
+            let report = propose(Situation::new(&desired, &observed)).report;
             assert_eq!(report.state, State::Settled, "{name}: {}", report.sentence);
         }
     }
@@ -397,13 +393,13 @@ pub mod tests {
             for view in hosts.values_mut() {
                 view.datacenter = Some(DatacenterView::of(text.as_bytes()));
             }
-            let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
+            let import = Import::of("grown", None, &hosts, &adopt(&hosts, None)).unwrap();
             let yaml = import.as_yaml().unwrap();
             let written: PveCluster = yaml::read(&yaml).unwrap();
             let desired = convert::desired(&written).unwrap();
             let observed =
                 pvecm_core::situation::observed::ObservedCluster { hosts, ..Default::default() };
-            let report = plan(&desired, &observed).report;
+            let report = propose(Situation::new(&desired, &observed)).report;
             assert_eq!(report.state, State::Settled, "{}", report.sentence);
             (yaml, serde_json::to_value(written.spec).unwrap())
         };
@@ -423,7 +419,7 @@ pub mod tests {
     fn omits_and_reports_a_value_outside_the_range_of_the_spec() {
         let text = GROWN.replace("token: 4000", "token: 700000");
         let hosts = views(&text, 1..=3);
-        let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
+        let import = Import::of("grown", None, &hosts, &adopt(&hosts, None)).unwrap();
         let yaml = import.as_yaml().unwrap();
         assert!(yaml.contains("- `spec.totem.tokenMillis` does not accept 700000"), "{yaml}");
         assert!(!yaml.contains("tokenMillis:"), "{yaml}");
@@ -433,7 +429,7 @@ pub mod tests {
     fn an_invalid_spec_is_reported_and_not_printed() {
         let text = GROWN.replace("10.0.1.", "ring1-n").replace("ring1-n2", "ring1-n1");
         let hosts = views(&text, 1..=3);
-        let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
+        let import = Import::of("grown", None, &hosts, &adopt(&hosts, None)).unwrap();
         assert_eq!(import.object(), None);
         let yaml = import.as_yaml().unwrap();
         assert!(yaml.contains("`ring1-n1` is already assigned to node n1"), "{yaml}");
@@ -457,7 +453,7 @@ pub mod tests {
         let mut hosts = views(GROWN, 1..=3);
         let view = hosts.remove(&"n2".parse().unwrap()).unwrap();
         hosts.insert("rack4-n2".parse().unwrap(), view);
-        let import = Import::of("grown", None, &hosts, &adopt(&hosts)).unwrap();
+        let import = Import::of("grown", None, &hosts, &adopt(&hosts, None)).unwrap();
         let written = import.object().unwrap();
         assert_eq!(written["spec"]["nodes"][1]["hostRef"], json!({"name": "rack4-n2"}));
         assert_eq!(written["spec"]["nodes"][0]["hostRef"], Value::Null);

@@ -136,10 +136,6 @@ impl Reports {
             CatalogReport::Read(_) => Ok(Self { name, view, catalog }),
             CatalogReport::Unreadable(why) => bail!("{name} cannot read /etc/pve: {why}"),
             CatalogReport::Pending => bail!("{name} is still reading /etc/pve; try again"),
-            _ => bail!(
-                "{name} does not report what its guests refer to; upgrade the CRDs, and run \
-                 `kubectl pvecm host upgrade {name}`"
-            ),
         }
     }
 
@@ -258,7 +254,7 @@ mod tests {
     async fn a_missing_report_is_an_error_and_not_a_pass() {
         let cases = [
             ("conditions", json!([]), "its agent is not connected"),
-            ("catalog", Value::Null, "kubectl pvecm host upgrade n2"),
+            ("catalog", Value::Null, "still reading"),
             ("catalog", json!({}), "still reading"),
             ("catalog", json!({"error": "torn"}), "torn"),
             ("guestsUnknown", json!(true), "guests of n2 are unknown"),

@@ -388,7 +388,6 @@ fn rows(part: &Part) -> Vec<[String; 5]> {
 
 #[cfg(test)]
 mod tests {
-    use pvecm_core::health::HostHealth;
     use pvecm_core::pve::guest_config::GuestConfig;
     use pvecm_core::pve::guest_needs::{NodeGuests, Placement, PlacementFiles};
     use pvecm_core::pve::references::ReferenceKind;
@@ -518,16 +517,14 @@ mod tests {
                 &GuestConfig::new(config.as_bytes()),
             );
         }
-        let mut health = BTreeMap::new();
+        let mut observed = observed();
         for (node, guests) in [("n1", guests), ("n2", NodeGuests::default())] {
-            let mut reported = HostHealth::default();
+            let reported = &mut observed.hosts.get_mut(&node.parse().unwrap()).unwrap().health;
             reported.guests.get_or_insert_default().add(node, guests);
             reported.running_guests = Some([100, 101, 102].into());
-            health.insert(node.parse().unwrap(), reported);
         }
-        let mut observed = observed();
         observed.hosts.values_mut().for_each(|host| host.ha = ha);
-        Cluster::of("prod", &observed).unwrap().with_guests(GuestTable::new(&observed, &health))
+        Cluster::of("prod", &observed).unwrap().with_guests(GuestTable::new(&observed))
     }
 
     #[test]

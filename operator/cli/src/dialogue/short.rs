@@ -2,7 +2,6 @@
 
 use ipnet::IpNet;
 use kube::ResourceExt as _;
-use pvecm_core::plan::Blocker;
 use pvecm_core::reason::{Cause, Cure};
 
 use super::flags::Style;
@@ -52,7 +51,7 @@ fn blocked(preview: &Preview) -> Detail {
     };
     let lacks_addresses = answer.cures.iter().any(gives_addresses);
     let (next, otherwise) = if lacks_addresses
-        || answer.reason == Blocker::TransferNetworkUnfit.reason()
+        || answer.reason == Cause::TransferNetworkUnfit.reason()
     {
         (Some(choose_network(preview, &mut text)), after_allowing(overriding))
     } else if overriding.is_some() {

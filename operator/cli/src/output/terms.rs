@@ -4,7 +4,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use pvecm_core::change::Risk;
-use pvecm_core::reason::{Program, compat};
+use pvecm_core::reason::Program;
+use pvecm_core::reason::program::{finding_for_reader, for_reader, without_namespace};
 use pvecm_crds::change::Outcome;
 
 use crate::output::program;
@@ -60,10 +61,10 @@ pub fn no_operator() -> &'static str {
 /// A message of ours, with the commands between its backticks as the reader types them.
 pub fn with_readers_commands(message: &str) -> String {
     let message = match DEFAULT_NAMESPACE.get().filter(|_| !are_technical()) {
-        Some(namespace) => &compat::without_namespace(namespace, message),
+        Some(namespace) => &without_namespace(namespace, message),
         None => message,
     };
-    compat::for_reader(program::current(), message)
+    for_reader(program::current(), message)
 }
 
 /// One command without backticks, as the reader types it.
@@ -73,7 +74,7 @@ pub fn readers_command(command: &str) -> String {
 
 /// A finding about a corosync.conf, with its advice for the reader and its quotes as they are.
 pub fn readers_finding(message: &str) -> String {
-    compat::finding_for_reader(program::current(), message)
+    finding_for_reader(program::current(), message)
 }
 
 /// The name of a risk. An administrator would take `NodeRestart` for a reboot.

@@ -8,9 +8,6 @@ use pvecm_crds::outside_copy::{KnownCopy, OutsideCopy, OutsideCopyStatus};
 
 use super::live::{ClusterSnapshot, is_connected};
 
-/// The agents of these releases report only their own attempts.
-const WITHOUT_KNOWN_COPY: [&str; 2] = ["0.1.", "0.2."];
-
 /// The statuses by the names of their hosts.
 pub struct CopyReports<'a>(Vec<(&'a str, &'a PveHostStatus)>);
 
@@ -40,10 +37,7 @@ impl<'a> CopyReports<'a> {
 
     /// The key, if all nodes report the same. One forged report then chooses neither a recipient nor a signer.
     pub fn agreed(&self) -> anyhow::Result<Option<&'a KnownCopy>> {
-        let is_old = |version: &String| WITHOUT_KNOWN_COPY.iter().any(|it| version.starts_with(it));
-        let able =
-            self.0.iter().filter(|(_, status)| !status.agent_version.as_ref().is_some_and(is_old));
-        let mut reports = able.map(|(name, status)| {
+        let mut reports = self.0.iter().map(|(name, status)| {
             (name, status.health.as_ref().and_then(|it| it.known_copy.as_ref()))
         });
         let Some((first, known)) = reports.next() else { return Ok(None) };
@@ -79,7 +73,7 @@ mod tests {
 
     use super::*;
 
-    fn host(version: &str, signer: Option<&str>) -> PveHost {
+    fn host(signer: Option<&str>) -> PveHost {
         let connected = json!({"type": "Connected", "status": "True", "reason": "Connected",
                                "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"});
         let settings = json!({"storage": "nas", "recipient": "age1"});
@@ -87,7 +81,7 @@ mod tests {
             signer.map(|signer| json!({"settings": settings, "isEnabled": true, "signer": signer}));
         let health = json!({"knownCopy": known, "outsideCopy": settings});
         let files = json!({"disk": {"version": 1, "digest": "0".repeat(64)}});
-        let status = json!({"agentVersion": version, "conditions": [connected], "health": health,
+        let status = json!({"conditions": [connected], "health": health,
                             "files": files});
         serde_json::from_value(json!({"metadata": {}, "spec": {}, "status": status})).unwrap()
     }
@@ -98,16 +92,15 @@ mod tests {
             let reports = CopyReports::of_hosts(["n1", "n2"].into_iter().zip(&hosts));
             reports.agreed().map(|known| known.and_then(|known| known.signer.clone()))
         };
-        let honest = || host("0.3.0", Some("real"));
-        assert!(signer([host("0.3.0", Some("forged")), honest()]).is_err());
-        assert!(signer([host("0.3.0", Some("forged")), host("0.3.0", None)]).is_err());
+        let honest = || host(Some("real"));
+        assert!(signer([host(Some("forged")), honest()]).is_err());
+        assert!(signer([host(Some("forged")), host(None)]).is_err());
         assert_eq!(signer([honest(), honest()]).unwrap().unwrap(), "real");
-        assert_eq!(signer([host("0.2.0", Some("forged")), honest()]).unwrap().unwrap(), "real");
     }
 
     #[test]
     fn the_summary_has_the_target_the_age_and_the_key() {
-        let host = host("0.3.0", None);
+        let host = host(None);
         let summary =
             CopyReports::of_hosts([("n1", &host)].into_iter()).summary(|_| Some("5 min".into()));
         let key = key_name("age1");
@@ -119,7 +112,7 @@ mod tests {
 
     #[test]
     fn the_copy_of_a_host_that_has_not_joined_is_not_the_clusters() {
-        let mut host = host("0.3.0", None);
+        let mut host = host(None);
         host.status.as_mut().unwrap().files = None;
         assert_eq!(CopyReports::of_hosts([("n3", &host)].into_iter()).summary(|_| None), None);
     }

@@ -11,16 +11,15 @@ use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::change::ConfText;
-use pvecm_core::change::feature::Feature;
 use pvecm_core::conf::{Config, Node};
+use pvecm_core::health::HostHealth;
 use pvecm_core::ids::{Digest, Fingerprint, HostName, NodeId};
-use pvecm_core::plan::Blocker;
 use pvecm_core::pve::datacenter::DatacenterView;
 use pvecm_core::pve::ha::HaState;
 use pvecm_core::pve::inventory::InventoryState;
+use pvecm_core::reason::Cause;
 use pvecm_core::rollout::maintenance::Maintenance;
 use pvecm_core::situation::Situation;
-use pvecm_core::situation::catalog::Catalogs;
 use pvecm_core::situation::desired::{DesiredCluster, DesiredNode};
 use pvecm_core::situation::join_requirements::Fitness;
 use pvecm_core::situation::observed::{Claim, FileView, HostView, KeyView, ObservedCluster};
@@ -58,14 +57,7 @@ pub fn answer(files: Files<'_>, hosts: Option<&Input>) -> anyhow::Result<PlanOut
             let datacenter = files.datacenter.map(Input::config).transpose()?;
             let facts = facts(&hosts)?;
             let witness = witness(cluster, &hosts, &facts)?;
-            plan(
-                &desired,
-                conf.as_deref(),
-                datacenter.as_deref(),
-                &facts,
-                witness,
-                &catalogs(&hosts),
-            )
+            plan(&desired, conf.as_deref(), datacenter.as_deref(), &facts, witness)
         }
         Err(why) => Ok(PlanOutput::invalid(cluster.name_any(), &why)),
     }
@@ -126,16 +118,18 @@ pub fn facts(hosts: &[PveHost]) -> anyhow::Result<Facts> {
         // A file that was written by hand does not mention HA, and then counts like no file.
         let mentions_ha = host.status.as_ref().is_some_and(|status| status.ha.is_some());
         let ha = if mentions_ha { view.ha } else { HaState::Absent };
-        Ok((host.name_any().parse()?, HostView { ha, ..view }))
+        let has_catalog = host.status.as_ref().is_some_and(|status| status.catalog.is_some());
+        let catalog = view.catalog.filter(|_| has_catalog);
+        // Such a file names no agent either, so one of this version is assumed.
+        let mut fitness = view.fitness;
+        if host.status.as_ref().is_none_or(|status| status.agent_version.is_none()) {
+            let Fitness { protocol_level, features, .. } = Fitness::assumed();
+            fitness.protocol_level = protocol_level;
+            fitness.features.extend(features);
+        }
+        Ok((host.name_any().parse()?, HostView { ha, catalog, fitness, ..view }))
     };
     hosts.iter().map(view).collect()
-}
-
-/// The catalogs of the hosts that have one. A file that was written by hand has none.
-fn catalogs(hosts: &[PveHost]) -> Catalogs {
-    let has_one = |host: &&PveHost| host.status.as_ref().is_some_and(|it| it.catalog.is_some());
-    let named = |host: &PveHost| Some((host.name_any().parse().ok()?, convert::host_catalog(host)));
-    hosts.iter().filter(has_one).filter_map(named).collect()
 }
 
 /// The QNetd host (witness) of the spec, assumed to be connected. An entry in its list of clusters
@@ -161,7 +155,6 @@ fn plan(
     datacenter: Option<&[u8]>,
     facts: &Facts,
     witness: Option<WitnessView>,
-    catalogs: &Catalogs,
 ) -> anyhow::Result<PlanOutput> {
     if let Some(refusal) = refuse_to_form(desired, facts).filter(|_| conf.is_none()) {
         return Ok(refusal);
@@ -183,8 +176,7 @@ fn plan(
     let gone: Vec<DesiredNode> = gone.collect();
     let hosts = desired.nodes.iter().chain(&gone).map(view).collect();
     let observed = ObservedCluster { hosts, witness, ..ObservedCluster::default() };
-    let mut situation = Situation::new(desired, &observed);
-    situation.catalogs = catalogs;
+    let situation = Situation::new(desired, &observed);
     let mut answer = of_spec(situation, Maintenance::default(), None);
     answer.not_known.extend(not_known(desired, current.as_ref(), facts));
     if !desired.datacenter.is_empty() && current.is_some() && !known {
@@ -205,7 +197,7 @@ fn refuse_to_form(desired: &DesiredCluster, facts: &Facts) -> Option<PlanOutput>
         "a cluster already exists on {members}, so none can be formed; pass its corosync.conf \
          with --conf, or plan against the live hosts with `kubectl pvecm plan {name} -f FILE`"
     );
-    let reason = Blocker::HostNotEmpty.into();
+    let reason = Cause::HostNotEmpty.into();
     (!members.is_empty()).then(|| PlanOutput::blocked(name.to_string(), reason, message))
 }
 
@@ -240,11 +232,6 @@ fn unnamed(desired: &DesiredCluster, config: &Config) -> impl Iterator<Item = De
         .iter()
         .filter(move |node| !named(node))
         .filter_map(|node| Some(unmanaged(node, node.name.as_str().to_lowercase().parse().ok()?)))
-}
-
-/// A host without a report is assumed to run an agent as new as this plugin.
-fn current_agent() -> Fitness {
-    Fitness { features: Feature::ALL.iter().copied().collect(), ..Fitness::default() }
 }
 
 /// A healthy host. Its details come from its report, or else from the spec and corosync.conf.
@@ -286,6 +273,9 @@ fn view(
         lives_alone: facts.is_some_and(|facts| facts.lives_alone),
         may_share: facts.map(|facts| facts.may_share.clone()).unwrap_or_default(),
         import: facts.map(|facts| facts.import.clone()).unwrap_or_default(),
+        health: HostHealth::default(),
+        catalog: facts.and_then(|facts| facts.catalog.clone()),
+        settings: None,
         pmxcfs_file: file.clone(),
         disk_file: file,
         datacenter: current.and_then(|current| current.datacenter.clone()),
@@ -306,7 +296,7 @@ fn view(
         can_disarm: facts.is_some_and(|facts| facts.can_disarm),
         tombstones: facts.map(|facts| facts.tombstones.clone()).unwrap_or_default(),
         applied: None,
-        fitness: facts.map_or_else(current_agent, |facts| facts.fitness.clone()),
+        fitness: facts.map_or_else(Fitness::assumed, |facts| facts.fitness.clone()),
     }
 }
 
@@ -419,8 +409,7 @@ quorum {
 
     #[test]
     fn a_plan_from_files_is_that_of_the_operator() {
-        let answer =
-            plan(&spec(|_| ()), Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
+        let answer = plan(&spec(|_| ()), Some(CONF), None, &hosts(), None).unwrap();
         insta::assert_snapshot!(render(&answer, true).to_string());
     }
 
@@ -429,7 +418,7 @@ quorum {
         let wanted = spec(|cluster| {
             cluster["spec"]["totem"] = json!({"ipVersion": "IPv4", "linkMode": "Active"});
         });
-        let answer = plan(&wanted, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
+        let answer = plan(&wanted, Some(CONF), None, &hosts(), None).unwrap();
         let text = render(&answer, false).to_string();
         assert!(text.starts_with("prod: 3 changes, highest risk Outage (change 3)"), "{text}");
         assert!(text.lines().all(|line| line.len() <= 100), "{text}");
@@ -447,21 +436,18 @@ quorum {
             cluster["spec"]["migration"] = json!({"type": "Secure", "network": "10.0.1.0/24"});
         });
         let text = b"# ours\r\nmigration:  type=insecure\r\nreplication: secure\n";
-        let answer =
-            plan(&wanted, Some(CONF), Some(text.as_slice()), &hosts(), None, &Catalogs::new())
-                .unwrap();
+        let answer = plan(&wanted, Some(CONF), Some(text.as_slice()), &hosts(), None).unwrap();
         let wanted_diff = "--- datacenter.cfg\n+++ datacenter.cfg\n@@ -1,2 +1,2 @@\n-migration: \
                            insecure\n+migration: secure,network=10.0.1.0/24\n replication: \
                            secure\n";
         assert_eq!(answer.plan.unwrap().stages[0].diff, wanted_diff);
-        let blind = plan(&wanted, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
+        let blind = plan(&wanted, Some(CONF), None, &hosts(), None).unwrap();
         assert!(blind.not_known.iter().any(|note| note.contains("--datacenter")));
     }
 
     #[test]
     fn a_network_needs_host_reports_and_the_plan_says_so() {
-        let answer =
-            plan(&spec(|_| ()), Some(CONF), None, &Facts::new(), None, &Catalogs::new()).unwrap();
+        let answer = plan(&spec(|_| ()), Some(CONF), None, &Facts::new(), None).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("AddressMissing", true));
         assert!(answer.not_known[0].contains("n1, n2, n3"), "{:?}", answer.not_known);
     }
@@ -475,8 +461,7 @@ quorum {
                 cluster["spec"]["nodes"][n]["addresses"] = json!([{"link": 1, "address": address}]);
             }
         });
-        let answer =
-            plan(&stated, Some(CONF), None, &Facts::new(), None, &Catalogs::new()).unwrap();
+        let answer = plan(&stated, Some(CONF), None, &Facts::new(), None).unwrap();
         assert!(answer.plan.unwrap().stages[0].diff.contains("+    ring1_addr: 10.0.1.3"));
     }
 
@@ -500,30 +485,29 @@ quorum {
                 "clusters": [{"clusterName": "prod", "name": "prod", "uid": "u-1"}]}});
         let found = witness(&object, &[serde_json::from_value(w1).unwrap()], &hosts()).unwrap();
         let wanted = spec(even(managed));
-        let answer = plan(&wanted, Some(CONF), None, &hosts(), found, &Catalogs::new()).unwrap();
+        let answer = plan(&wanted, Some(CONF), None, &hosts(), found).unwrap();
         assert!(answer.plan.unwrap().stages[0].summary.contains("ask w1 for certificates"));
-        let without = plan(&wanted, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
+        let without = plan(&wanted, Some(CONF), None, &hosts(), None).unwrap();
         assert_eq!((without.reason.as_str(), without.stopped), ("HostMissing", true));
         let lent = json!({"type": "External", "address": "10.9.0.7", "algorithm": "LMS",
             "certificatesSecretRef": {"name": "qnetd"}});
-        let answer =
-            plan(&spec(even(lent)), Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
+        let answer = plan(&spec(even(lent)), Some(CONF), None, &hosts(), None).unwrap();
         assert!(answer.plan.unwrap().stages[0].summary.contains("from the Secret qnetd"));
         assert!(answer.not_known[0].contains("whether the Secret qnetd has"));
     }
 
     #[test]
     fn without_a_corosync_conf_a_cluster_is_formed() {
-        let answer = plan(&spec(|_| ()), None, None, &hosts(), None, &Catalogs::new()).unwrap();
+        let answer = plan(&spec(|_| ()), None, None, &hosts(), None).unwrap();
         let plan = answer.plan.unwrap();
         assert!(plan.stages[0].diff.starts_with("--- /dev/null\n"), "{}", plan.stages[0].diff);
-        assert_eq!(answer.waiting_for, ["Join n2 to the cluster", "Join n3 to the cluster"]);
+        assert_eq!(answer.sentence, "Create the cluster prod on n1, n2, n3, in 2 stages");
     }
 
     #[test]
     fn hosts_that_already_run_a_cluster_are_not_formed_again() {
         let running = members(CONF, &hosts()).unwrap();
-        let answer = plan(&spec(|_| ()), None, None, &running, None, &Catalogs::new()).unwrap();
+        let answer = plan(&spec(|_| ()), None, None, &running, None).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("HostNotEmpty", true));
         assert!(answer.sentence.contains("exists on n1, n2, n3"), "{}", answer.sentence);
     }
@@ -533,7 +517,7 @@ quorum {
         let careful = spec(|cluster| {
             cluster["spec"]["rollout"] = json!({"paused": true, "approval": "Manual"});
         });
-        let answer = plan(&careful, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
+        let answer = plan(&careful, Some(CONF), None, &hosts(), None).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("Paused", false));
         assert!(answer.plan.unwrap().waits.unwrap().contains("`rollout.approval` is Manual"));
     }
@@ -544,15 +528,14 @@ quorum {
             cluster["spec"]["nodes"].as_array_mut().unwrap().pop();
             cluster["spec"]["links"].as_array_mut().unwrap().pop();
         });
-        let answer = plan(&fewer, Some(CONF), None, &Facts::new(), None, &Catalogs::new()).unwrap();
+        let answer = plan(&fewer, Some(CONF), None, &Facts::new(), None).unwrap();
         let plan = answer.plan.unwrap();
         assert_eq!(plan.stages[0].summary, "Stop corosync and pmxcfs on n3");
         assert!(plan.waits.is_some(), "a removal needs approval");
         let replaced = spec(|cluster| {
             cluster["spec"]["nodes"] = json!([{"name": "n9"}]);
         });
-        let answer =
-            super::plan(&replaced, Some(CONF), None, &hosts(), None, &Catalogs::new()).unwrap();
+        let answer = super::plan(&replaced, Some(CONF), None, &hosts(), None).unwrap();
         assert_eq!((answer.reason.as_str(), answer.stopped), ("NobodyStays", true));
         assert!(answer.plan.is_none());
     }

@@ -248,10 +248,7 @@ impl ClusterSnapshot {
 
     /// The table of guests, from the current reports.
     pub fn guest_table(&self) -> GuestTable {
-        let health = |(name, host): (&HostName, &PveHost)| {
-            Some((name.clone(), convert::host_health(host.status.as_ref()?)))
-        };
-        GuestTable::new(&self.observed(), &self.hosts.iter().filter_map(health).collect())
+        GuestTable::new(&self.observed())
     }
 
     /// The planner's input.

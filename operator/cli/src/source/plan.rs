@@ -10,10 +10,10 @@ use pvecm_core::guard::Refusal;
 use pvecm_core::ids::Digest;
 use pvecm_core::plan::{later_obstacle, name_warnings, remarks_on};
 use pvecm_core::pve::ha::HaState;
-use pvecm_core::reason::{Cure, Means, Obstacle, Reason, Step, Veto};
+use pvecm_core::reason::{Cure, Means, Obstacle, Reason, Step};
 use pvecm_core::rollout::approval::{Need, need_of_change, need_of_plan};
 use pvecm_core::rollout::maintenance::Maintenance;
-use pvecm_core::rollout::{Effect, ManagedCluster, NextStep, OpenChange, StallReason, Status};
+use pvecm_core::rollout::{Effect, ManagedCluster, NextStep, OpenChange};
 use pvecm_core::situation::Situation;
 use pvecm_core::situation::desired::{DesiredCluster, HighAvailability};
 use pvecm_core::situation::observed::{HostView, ObservedCluster};
@@ -75,7 +75,6 @@ pub fn of_spec(
     let step = state.decide();
     let reason = step.reason().reason.to_owned();
     let NextStep { status, obstacle, pending, remarks, effect, .. } = step;
-    let may_pass = matches!(&status, Status::Stalled(StallReason::Refused(it)) if it.may_pass());
     let secret = external(desired).map(|(secret, address)| {
         format!("whether the Secret {secret} has the certificates for the QNetd at {address}")
     });
@@ -87,7 +86,7 @@ pub fn of_spec(
         later_obstacle: None,
         may_end: obstacle.as_ref().is_some_and(|it| {
             let needs_edit = it.cures.iter().any(|cure| !matches!(cure, Cure::Run { .. }));
-            (it.cause.blocker().is_temporary() || may_pass) && !needs_edit
+            it.cause.is_temporary() && !needs_edit
         }),
         cures: obstacle.as_ref().map(|it| it.cures.clone()).unwrap_or_default(),
         steps: obstacle
@@ -147,15 +146,15 @@ fn add_armed_ha(answer: &mut PlanOutput, situation: Situation<'_>) {
 fn armed_ha(situation: Situation<'_>) -> Option<Obstacle> {
     let intent = situation.intent()?;
     let desired = situation.desired;
-    let is_in_use =
-        |address| situation.setup.settings.values().any(|host| host.name_address == Some(address));
+    let settings = || situation.observed.hosts.values().filter_map(|view| view.settings.as_ref());
+    let is_in_use = |address| settings().any(|host| host.name_address == Some(address));
     let restarts =
         !intent.renames.is_empty() || intent.moves.iter().any(|step| !is_in_use(step.to.addr()));
     if !restarts || desired.rollout.high_availability == HighAvailability::Disarm {
         return None;
     }
     let (host, _) = situation.observed.hosts.iter().find(|(_, view)| view.ha == HaState::Active)?;
-    Some(Obstacle::from(&Veto::from(Refusal::HaActive { host: host.clone() })))
+    Some(Obstacle::from(&Refusal::HaActive { host: host.clone() }))
 }
 
 /// The operator waits for the hosts that have not searched yet. A plan is shown without them, with the
@@ -164,7 +163,7 @@ fn skip_awaited_searches(state: &mut ManagedCluster, situation: Situation<'_>) -
     let answers = situation.rehearsals(&situation.intent()?);
     let mut awaited = Vec::new();
     for (host, _) in answers.into_iter().filter(|(_, answer)| answer.is_none()) {
-        state.health.get_mut(host)?.rehearsals = None;
+        state.observed.hosts.get_mut(host)?.health.rehearsals = None;
         awaited.push(host.as_str());
     }
     awaited.first()?;

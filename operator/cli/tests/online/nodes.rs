@@ -1,6 +1,5 @@
 //! A dry run of a command that edits a `PveHost` plans with that edit, and stores nothing.
 
-use pvecm_core::change::feature::Feature;
 use serde_json::{Value, json};
 
 use crate::plugin::{Output, Plugin};
@@ -15,14 +14,13 @@ fn objects() -> Vec<Value> {
     let mut n4 = objects[3].clone();
     n4["metadata"] = json!({"name": "n4", "namespace": "pve", "uid": "h-4", "generation": 1});
     n4["status"] = json!({
-        "hostname": "n4", "conditions": n4["status"]["conditions"], "guests": [400],
+        "hostname": "n4", "protocolLevel": 1, "conditions": n4["status"]["conditions"], "guests": [400],
         "addresses": [{"interface": "eth0", "cidr": "10.0.0.4/24"}], "nameAddresses": ["10.0.0.4"],
         "pmxcfs": {"mounted": true, "writable": true}, "files": {},
     });
     objects.push(n4);
     for (id, host) in (1..).zip(&mut objects[1..]) {
         let status = &mut host["status"];
-        status["features"] = Feature::ALL.iter().map(|feature| feature.name()).collect();
         status["catalog"] = json!({"complete": true});
         status["ha"] = json!({"state": "Idle", "canDisarm": false});
         status["machineId"] = json!(format!("{id:032}"));

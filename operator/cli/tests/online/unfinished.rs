@@ -1,6 +1,5 @@
 //! An edit that is refused, interrupted or rolled back leads on.
 
-use pvecm_core::change::feature::Feature;
 use pvecm_core::ids::Digest;
 use pvecm_crds::PveClusterSpec;
 use pvecm_crds::spec::file::without_pause;
@@ -93,7 +92,6 @@ fn a_mistyped_interface_is_refused_before_anything_is_stored() {
     objects.remove(1);
     for (id, host) in (1..).zip(&mut objects[1..]) {
         let status = &mut host["status"];
-        status["features"] = Feature::ALL.iter().map(|feature| feature.name()).collect();
         status["settings"] = json!({"nameAddress": format!("10.0.0.{id}")});
         status["health"] = json!({"interfaces": [{"name": "eth0"}, {"name": "eth1"}]});
     }

@@ -7,7 +7,6 @@
 mod agent;
 mod names;
 mod objects;
-mod programs;
 mod restore;
 
 use pvecm_crds::cases::lost;

@@ -5,9 +5,7 @@ use pvecm_compat::{PREVIOUS, assert_kept, names};
 use pvecm_core::conf::keys::TakesEffect;
 use pvecm_core::conf::lint::{self, Effect, Reader};
 use pvecm_core::conf::{Dialect, Reload};
-use pvecm_core::guard::Refusal;
 use pvecm_core::health::Code;
-use pvecm_core::plan::Blocker;
 use pvecm_core::pve::datacenter;
 use pvecm_core::reason::{Cause, Page};
 use pvecm_crds::condition::{kind, reason};
@@ -39,7 +37,7 @@ fn crds_keep_their_names_fields_and_enum_values() {
 }
 
 fn reason_pages() -> impl Iterator<Item = &'static Page> {
-    Blocker::PAGES.iter().chain(Cause::PAGES).chain(Refusal::PAGES).chain(reason::PAGES)
+    Cause::all().map(Cause::page).chain(reason::PAGES)
 }
 
 #[test]
@@ -62,46 +60,6 @@ fn conditions_keep_their_types_and_reasons() {
     ];
     let reasons = reason_pages().map(|page| format!("reason {}", page.reason));
     assert_kept("reasons", reasons.chain(types.map(|name| format!("type {name}"))));
-}
-
-/// An alert on a reason of `d7d065f0` misses the cases that have got their own reason since.
-#[test]
-fn the_upgrade_guide_lists_each_corrected_reason() {
-    let guide = include_str!("../../../docs/guides/upgrade.md");
-    let (_, table) = guide.split_once("| Earlier reason |").unwrap();
-    let rows: Vec<_> = table.lines().skip(2).take_while(|line| line.starts_with('|')).collect();
-    let borrowed_a_blocker = [
-        Cause::AddressInUse,
-        Cause::AddressUnusable,
-        Cause::ConfigChoiceNeeded,
-        Cause::EditsNotAllowed,
-        Cause::EncryptionRequired,
-        Cause::GuestWouldRunTwice,
-        Cause::InterfaceInUse,
-        Cause::MergeLosesGuests,
-        Cause::NameInUse,
-        Cause::QdeviceNotInstalled,
-        Cause::QuorumNeedsQdevice,
-        Cause::RenameNeedsCluster,
-        Cause::SeparatedManually,
-        Cause::StatusFromBackup,
-        Cause::TransportNotBuiltIn,
-    ];
-    let others = [
-        ("Paused", Cause::NodeInMaintenance),
-        ("ViewNotSound", Cause::DatabaseMayBeNewest),
-        ("ViewNotSound", Cause::RepairNotNeeded),
-        ("WrongName", Cause::NameInUse),
-    ];
-    let of_blockers = borrowed_a_blocker.map(|cause| (cause.blocker().reason(), cause));
-    for (earlier, cause) in of_blockers.into_iter().chain(others) {
-        let row = rows.iter().find(|row| row.starts_with(&format!("| `{earlier}`")));
-        let present = format!("`{}`", cause.reason());
-        assert!(row.is_some_and(|row| row.contains(&present)), "{earlier} has become {present}");
-    }
-    for name in rows.iter().flat_map(|row| row.split('`').skip(1).step_by(2)) {
-        assert!(reason_pages().any(|page| page.reason == name), "there is no reason {name}");
-    }
 }
 
 #[test]

@@ -93,13 +93,11 @@ impl<K: Cacheable> CompressedCache<K> {
     }
 
     /// Returns an object by name.
-    #[must_use]
     pub fn get(&self, namespace: &str, name: &str) -> Option<Arc<K>> {
         self.rooms().get(&(namespace.into(), name.into()))
     }
 
     /// Returns the sorted names of the objects with this index key.
-    #[must_use]
     pub fn marked(&self, namespace: &str, mark: &Mark) -> Vec<String> {
         let rooms = self.rooms();
         let Some(room) = rooms.by_namespace.get(namespace) else { return Vec::new() };
@@ -108,13 +106,11 @@ impl<K: Cacheable> CompressedCache<K> {
     }
 
     /// Namespace and name of every object.
-    #[must_use]
     pub fn names(&self) -> Vec<(String, String)> {
         self.everywhere(|room| room.slots.keys().map(ToString::to_string).collect())
     }
 
     /// Returns the namespace and name of every PveCluster that cached objects belong to.
-    #[must_use]
     pub fn owners(&self) -> Vec<(String, String)> {
         let owner = |(mark, _): &(Mark, Box<str>)| match mark {
             Mark::Of(owner) => Some(owner.clone()),

@@ -42,7 +42,6 @@ fn marked<K: Cacheable>(
 impl Stores {
     /// Stores that hold these objects.
     #[cfg(test)]
-    #[must_use]
     pub fn of(clusters: Vec<PveCluster>, hosts: Vec<PveHost>, changes: Vec<PveChange>) -> Self {
         fn filled<K: Cacheable>(objects: Vec<K>) -> Vec<Arc<CompressedCache<K>>> {
             let cache = Arc::new(CompressedCache::default());
@@ -56,39 +55,33 @@ impl Stores {
     }
 
     /// A cluster by its name.
-    #[must_use]
     pub fn cluster(&self, key: &ClusterKey) -> Option<Arc<PveCluster>> {
         find(&self.clusters, &key.namespace, &key.name)
     }
 
     /// The clusters of a namespace that have this name in corosync.
-    #[must_use]
     pub fn named(&self, namespace: &str, effective: &str) -> Vec<Arc<PveCluster>> {
         let names = marked(&self.clusters, namespace, &Mark::Named(effective.to_owned()));
         names.iter().filter_map(|name| find(&self.clusters, namespace, name)).collect()
     }
 
     /// A host by its name.
-    #[must_use]
     pub fn host(&self, key: &HostKey) -> Option<Arc<PveHost>> {
         find(&self.hosts, &key.namespace, &key.name)
     }
 
     /// The changes with a cluster's label, unordered.
-    #[must_use]
     pub fn changes(&self, key: &ClusterKey) -> Vec<Arc<PveChange>> {
         let names = marked(&self.changes, &key.namespace, &Mark::Of(key.name.clone()));
         names.iter().filter_map(|name| find(&self.changes, &key.namespace, name)).collect()
     }
 
     /// The names of the hosts whose `status.cluster` has this cluster name.
-    #[must_use]
     pub fn claimed(&self, key: &ClusterKey) -> Vec<String> {
         marked(&self.hosts, &key.namespace, &Mark::Of(key.name.clone()))
     }
 
     /// The names of the witnesses (QNetd hosts) that have an entry for this cluster name.
-    #[must_use]
     pub fn serving(&self, key: &ClusterKey, effective: &str) -> Vec<String> {
         marked(&self.hosts, &key.namespace, &Mark::Serves(effective.to_owned()))
     }
@@ -115,7 +108,6 @@ impl Stores {
     }
 
     /// The names of all clusters and hosts, including deleted clusters that still have changes.
-    #[must_use]
     pub fn everything(&self) -> (BTreeSet<ClusterKey>, Vec<HostKey>) {
         let clusters = self.clusters.iter().flat_map(|cache| cache.names());
         let of_changes = self.changes.iter().flat_map(|cache| cache.owners());
@@ -126,7 +118,6 @@ impl Stores {
     }
 
     /// The clusters to reconcile when a host connects or disconnects.
-    #[must_use]
     pub fn concerned(&self, key: &HostKey) -> BTreeSet<ClusterKey> {
         self.host(key).map(|host| self.interested(&host)).unwrap_or_default()
     }
@@ -219,7 +210,6 @@ pub struct Intake {
 }
 
 /// Creates empty stores and the event handlers for each watch scope.
-#[must_use]
 pub fn intakes(scopes: usize, news: &Notifiers) -> (Arc<Stores>, Vec<Intake>) {
     let mut stores = Stores::default();
     let mut writers = Vec::new();

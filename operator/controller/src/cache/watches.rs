@@ -97,7 +97,6 @@ async fn back_off<K: Watched>(went: Result<(), Broken>, pauses: &mut DefaultBack
 
 /// Starts all watches. They run until the set is dropped, and relist after each detected restore.
 /// `warm` becomes true once all initial lists are complete.
-#[must_use]
 pub fn watch_all(
     source: &Source,
     namespaces: &[String],

@@ -5,7 +5,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::Resource;
 use kube::runtime::events::{Event, EventType};
 use pvecm_core::health;
-use pvecm_core::plan::Blocker;
+use pvecm_core::reason::Cause;
 use pvecm_core::rollout::Outcome;
 use pvecm_crds::condition::{kind, reason};
 use pvecm_crds::problem::Problem;
@@ -162,7 +162,7 @@ fn news(old: Option<&Condition>, now: &Condition) -> Option<ClusterEvent> {
     let was = old.map(|old| old.reason.as_str()).unwrap_or_default();
     let was_true = old.is_some_and(|old| old.status == "True");
     let is_same = old.is_some_and(|old| old.status == now.status) && was == reason;
-    let no_quorum = Blocker::NotQuorate.reason();
+    let no_quorum = Cause::NotQuorate.reason();
     let silent = reason::HEARTBEAT_STALE;
     match now.type_.as_str() {
         _ if is_same => None,

@@ -190,7 +190,8 @@ fn host(name: &str) -> Value {
     json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
            "metadata": {"name": name, "namespace": "pve", "resourceVersion": "7"},
            "spec": {},
-           "status": {"hostname": name, "sealingKey": "age1x", "ledger": {"highestChange": 41},
+           "status": {"hostname": name, "sealingKey": "age1x", "protocolLevel": 1,
+                      "features": ["Qdevice"], "ledger": {"highestChange": 41},
                       "pmxcfs": {"mounted": true, "writable": true},
                       "addresses": [{"interface": "eth0", "cidr": "10.0.0.1/24"}]}})
 }

@@ -3,11 +3,11 @@
 use std::net::IpAddr;
 
 use pvecm_core::ids::NodeName;
+use pvecm_core::kinds::address::host::{Interface, Machine};
+use pvecm_core::kinds::rename::host::member_changes;
 use pvecm_core::net::host_files::{
     Files, HOSTS, INTERFACES, NetworkFiles, OWN_INTERFACES, OWN_INTERFACES_BESIDE, Settings,
 };
-use pvecm_core::node::address::{Interface, Machine};
-use pvecm_core::node::rename::member_changes;
 
 const SOURCED: &str = "/etc/network/interfaces.d/bridge";
 const BRIDGE: Interface<'_> = Interface { name: "vmbr0", is_up: true, mtu: 1500 };

@@ -9,7 +9,6 @@ use super::host_action::HostAction;
 use super::kind::Kind;
 use super::repair_action::RepairAction;
 use super::tombstone::Tombstone;
-use crate::change::feature::Feature;
 use crate::ids::{ClusterName, Digest, HostName, NodeId, NodeName};
 use crate::pve::datacenter::DatacenterWrite;
 use crate::pve::guest_import::GuestImport;
@@ -187,13 +186,11 @@ pub enum Action {
 
 impl Action {
     /// Whether this action stops the host's cluster services permanently.
-    #[must_use]
     pub const fn stops_for_good(&self) -> bool {
         matches!(self, Self::StopCorosync {} | Self::StopToSeparate { .. })
     }
 
     /// Whether the host has no cluster configuration after this action.
-    #[must_use]
     pub const fn leaves_for_good(&self) -> bool {
         matches!(self, Self::LeaveCluster {} | Self::Separate { .. })
     }
@@ -234,20 +231,6 @@ impl Action {
             Self::RefreshStaleConfig {} | Self::Reload {} => (Kind::Refresh, true),
             Self::Repair(action) => action.kind(),
             Self::EditHost(action) => action.kind(),
-        }
-    }
-
-    /// The feature that an agent needs to read a change with this action.
-    #[must_use]
-    pub const fn feature(&self) -> Option<Feature> {
-        match (self, self.kind().0) {
-            (Self::ImportCertificate { .. }, _) => Some(Feature::CertificateImport),
-            (Self::CheckImport(_) | Self::ImportGuests(_), _) => Some(Feature::GuestImport),
-            (Self::Repair(RepairAction::ReissueAuthority {}), _) => Some(Feature::AuthorityReissue),
-            (Self::Repair(_), Kind::Files) => Some(Feature::FileHistory),
-            (Self::Repair(_), _) => Some(Feature::Repairs),
-            (Self::EditHost(_), _) => Some(Feature::HostEdits),
-            (_, kind) => kind.feature(),
         }
     }
 

@@ -52,7 +52,6 @@ impl Stage {
     }
 
     /// The typed view of this stage.
-    #[must_use]
     pub fn kind(&self) -> StageKind<'_> {
         match self.course {
             Course::Local => StageKind::Local,
@@ -71,8 +70,6 @@ impl Stage {
     }
 
     /// The kind of change that this stage belongs to.
-    #[doc(hidden)]
-    #[must_use]
     pub fn change_kind(&self) -> Kind {
         let of_actions = self.actions.values().flatten().map(|action| action.kind().0).min();
         match (self.kind(), of_actions) {
@@ -94,38 +91,32 @@ impl Stage {
     ///
     /// Neither stage of a formation has a type or an action of its own. An older operator or agent
     /// could not read the cluster's history then.
-    #[must_use]
     pub fn prepares_formation(&self) -> bool {
         self.course == Course::Local && self.actions.values().any(Vec::is_empty)
     }
 
     /// Whether the members rotate their authkey in this stage.
-    #[must_use]
     pub fn exchanges_authkey(&self) -> bool {
         let exchanges = |action: &Action| matches!(action, Action::ExchangeAuthkey { .. });
         self.actions.values().flatten().any(exchanges)
     }
 
     /// Whether this stage replaces a corosync.conf that corosync has not loaded.
-    #[must_use]
     pub fn restores_config(&self) -> bool {
         self.has_action_of(Kind::Restore)
     }
 
     /// Whether this stage brings back a member that is locked out.
-    #[must_use]
     pub fn rejoins(&self) -> bool {
         self.has_action_of(Kind::Rejoin)
     }
 
     /// Whether this stage checks or adds a link while the existing ones fail.
-    #[must_use]
     pub fn rescues(&self) -> bool {
         self.has_action_of(Kind::Rescue)
     }
 
     /// Whether this stage belongs to a repair that starts without a consistent cluster.
-    #[must_use]
     pub fn repairs(&self) -> bool {
         self.change_kind().is_repair()
     }
@@ -157,26 +148,22 @@ impl Stage {
 
 impl StageKind<'_> {
     /// Whether the daemons reload in a cluster that has quorum, as opposed to a recovery.
-    #[must_use]
     pub const fn is_ordinary_reload(self) -> bool {
         matches!(self, Self::Reload { recovers_quorum: false, .. })
     }
 
     /// Whether all hosts of a new cluster start in the stage.
-    #[must_use]
     pub const fn forms(self) -> bool {
         matches!(self, Self::Form { .. })
     }
 
     /// Whether this node joins the cluster in the stage.
-    #[must_use]
     pub fn joins(self, node: NodeId) -> bool {
         let (Self::Join { joiners } | Self::Form { joiners }) = self else { return false };
         joiners.contains_key(&node)
     }
 
     /// Whether this node restarts corosync while the others keep running.
-    #[must_use]
     pub fn restarts_only(self, node: NodeId) -> bool {
         matches!(self, Self::RestartOne { restarting } if restarting.contains_key(&node))
     }

@@ -13,7 +13,6 @@ const MAX_AGREED: u64 = 1 << 52;
 /// The highest value of a counter that a host may report. `recorded` is the highest value in the
 /// cluster's `PveChange` objects, and `reported` has one value for each host that is not declared
 /// powered off.
-#[must_use]
 pub fn highest_plausible(recorded: u64, mut reported: Vec<u64>) -> u64 {
     reported.sort_unstable();
     // More than half of the hosts have reached this value.

@@ -9,7 +9,6 @@ use super::kind::Kind;
 use crate::ids::NodeName;
 
 /// An action that a host runs alone, and only if it allows host edits.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct HostAction {
@@ -19,7 +18,6 @@ pub struct HostAction {
 }
 
 /// The agent matches on it exhaustively, so it is not part of the stable API.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum HostEdit {

@@ -22,7 +22,6 @@ pub struct PlanIdentity {
 
 impl PlanIdentity {
     /// The identity of the plan with these stages. Those that disarm and arm HA do not count.
-    #[must_use]
     pub fn of(stages: &[Stage]) -> Self {
         let last = stages.iter().rfind(|stage| stage.change_kind() != Kind::Ha);
         let lines = last.iter().flat_map(|stage| stage.config.text.lines());

@@ -1,14 +1,11 @@
 //! The list of all kinds of change.
 
-use crate::change::feature::Feature;
-
 macro_rules! kinds {
     ($($kind:ident,)+) => {
         /// A kind of change. Each has a folder in `kinds`, and a file in the agent's `kinds`. A plan
         /// combines stages of several kinds: a join also sends the authkey.
         ///
         /// The agent matches on it exhaustively, so it is not part of the stable API.
-        #[doc(hidden)]
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Kind { $($kind,)+ }
 
@@ -49,15 +46,6 @@ impl Kind {
             | Self::Address
             | Self::Rename
             | Self::Refresh => false,
-        }
-    }
-
-    pub(super) const fn feature(self) -> Option<Feature> {
-        match self {
-            Self::Restore => Some(Feature::ConfigRestore),
-            Self::Rejoin => Some(Feature::MemberRejoin),
-            Self::Rescue => Some(Feature::RescueLink),
-            _of_the_first_release => None,
         }
     }
 }

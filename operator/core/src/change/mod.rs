@@ -9,7 +9,6 @@ mod action;
 mod classify;
 pub mod counters;
 pub(crate) mod dropped_keys;
-pub mod feature;
 mod host_action;
 mod identity;
 mod kind;
@@ -29,3 +28,7 @@ pub use probe::Probe;
 pub use repair_action::{MovedName, RepairAction};
 pub use stage::{ConfText, Course, Risk, Stage, StageResult};
 pub use tombstone::{Departure, Tombstone};
+
+/// The level of the plans and of the messages between agents. It rises when either changes. A change
+/// starts only if each of its hosts reports this level.
+pub const PROTOCOL_LEVEL: u32 = 1;

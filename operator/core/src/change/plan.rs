@@ -45,7 +45,6 @@ pub struct Plan<State> {
 
 impl Plan<Proposed> {
     /// Creates an unchecked plan. `stages` must not be empty.
-    #[must_use]
     pub const fn proposed(
         parent: Option<Parent>,
         generation: i64,
@@ -56,7 +55,6 @@ impl Plan<Proposed> {
     }
 
     /// Marks the plan as checked. Only the safety checks in [`crate::guard`] may call this.
-    #[must_use]
     pub(crate) fn proven(self) -> Plan<Proven> {
         let Self { parent, generation, summary, stages, state: _ } = self;
         Plan { parent, generation, summary, stages, state: PhantomData }
@@ -65,13 +63,11 @@ impl Plan<Proposed> {
 
 impl<State> Plan<State> {
     /// The highest risk of all stages.
-    #[must_use]
     pub fn risk(&self) -> Risk {
         Stage::worst(&self.stages)
     }
 
     /// Whether a host takes part in any stage.
-    #[must_use]
     pub fn concerns(&self, host: &HostName) -> bool {
         self.stages.iter().any(|stage| stage.concerns(host))
     }

@@ -11,7 +11,6 @@ use crate::ids::{HostName, NodeName};
 /// An action that always needs approval. Each host runs it alone.
 ///
 /// The agent matches on it exhaustively, so it is not part of the stable API.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum RepairAction {
@@ -45,7 +44,6 @@ pub enum RepairAction {
 }
 
 /// A node whose name has to resolve to another address.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MovedName {
     pub node: NodeName,

@@ -1,6 +1,6 @@
 //! One step of a plan in its stored form, and its result on a host.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +9,6 @@ use super::host_action::HostAction;
 use super::probe::Probe;
 use super::repair_action::RepairAction;
 use super::tombstone::Tombstone;
-use crate::change::feature::Feature;
 use crate::conf::Config;
 use crate::ids::{ConfigVersion, Digest, HostName, LinkNumber, NodeId};
 use crate::net::link_quality::Limits;
@@ -30,7 +29,6 @@ pub struct ConfText {
 
 impl ConfText {
     /// Computes the digest. `version` must be the `config_version` in `text`.
-    #[must_use]
     pub fn new(version: ConfigVersion, text: String) -> Self {
         Self { version, digest: Digest::of(text.as_bytes()), text }
     }
@@ -58,7 +56,6 @@ impl Risk {
     /// A reload that changes the cipher, the hash or the authkey is not live. The daemons discard
     /// the old keys without waiting for each other. One that misses the reload drops out until the
     /// stage is rolled back (corosync.md 5.5).
-    #[must_use]
     pub fn of_reload(old: &Config, new: &Config, exchanges: bool) -> Self {
         let same_keys = old.crypto() == new.crypto() && !exchanges;
         if same_keys { Self::Live } else { Self::NodeRestart }
@@ -125,27 +122,17 @@ pub struct Stage {
 
 impl Stage {
     /// Whether so many members have voted to roll back that the stage can no longer be committed.
-    #[must_use]
     pub fn is_voted_down(&self, has_voted: impl Fn(&HostName) -> bool) -> bool {
         let votes = self.group.values().filter(|host| has_voted(host)).count();
         votes > 0 && 2 * votes >= self.group.len()
     }
 
     /// Whether a host takes part in this stage.
-    #[must_use]
     pub fn concerns(&self, host: &HostName) -> bool {
         self.hosts().any(|h| h == host)
     }
 
-    /// The features that every host of the change needs to read this stage.
-    #[must_use]
-    pub fn features(&self) -> BTreeSet<Feature> {
-        let of_actions = self.actions.values().flatten().filter_map(Action::feature);
-        of_actions.chain(self.prepares_formation().then_some(Feature::JointFormation)).collect()
-    }
-
     /// Whether any host has this action in the stage.
-    #[must_use]
     pub fn has_action(&self, action: &Action) -> bool {
         self.actions.values().flatten().any(|other| other == action)
     }
@@ -157,7 +144,6 @@ impl Stage {
     /// QDevice starts to vote, or a recovery removes dead nodes from the nodelist. Until then
     /// the cluster survives fewer failures than it should, so a change should not pause before such
     /// a stage.
-    #[must_use]
     pub fn restores_votes(&self) -> bool {
         self.starts_hosts() && !self.has_action(&Action::FormCluster {})
             || self.risk == Risk::Recovery && !self.rescues()
@@ -170,7 +156,6 @@ impl Stage {
     }
 
     /// The actions of the repairs that the health checks lead to, with their hosts.
-    #[doc(hidden)]
     pub fn repair_actions(&self) -> impl Iterator<Item = (&HostName, &RepairAction)> {
         self.actions_with_hosts().filter_map(|(host, action)| match action {
             Action::Repair(action) => Some((host, action)),
@@ -179,7 +164,6 @@ impl Stage {
     }
 
     /// The edits of addresses and names, with their hosts.
-    #[doc(hidden)]
     pub fn host_actions(&self) -> impl Iterator<Item = (&HostName, &HostAction)> {
         self.actions_with_hosts().filter_map(|(host, action)| match action {
             Action::EditHost(action) => Some((host, action)),
@@ -212,7 +196,6 @@ impl Stage {
     }
 
     /// The host that joins with its guests in this stage, and what it brings along.
-    #[must_use]
     pub fn guest_import(&self) -> Option<(&HostName, &GuestImport)> {
         self.actions_with_hosts().find_map(|(host, action)| match action {
             Action::ImportGuests(import) => Some((host, import)),
@@ -226,7 +209,6 @@ impl Stage {
     }
 
     /// The edit of datacenter.cfg in this stage, if any.
-    #[must_use]
     pub fn datacenter_write(&self) -> Option<&DatacenterWrite> {
         self.actions.values().flatten().find_map(|action| match action {
             Action::WriteDatacenterConfig(write) => Some(write),
@@ -236,7 +218,6 @@ impl Stage {
 
     /// Whether a host waits in this stage for an encrypted secret from another host or the
     /// operator.
-    #[must_use]
     pub fn receives_secret(&self, host: &HostName) -> bool {
         let receives = |action: &Action| {
             matches!(
@@ -251,7 +232,6 @@ impl Stage {
     }
 
     /// Whether a host waits in this stage for a QDevice certificate from the QNetd host (witness).
-    #[must_use]
     pub fn receives_certificate(&self, host: &HostName) -> bool {
         let receives = |action: &Action| matches!(action, Action::TakeCertificate {});
         self.actions.get(host).is_some_and(|actions| actions.iter().any(receives))
@@ -269,7 +249,6 @@ impl Stage {
     }
 
     /// Whether HA is disarmed after these stages have run in order.
-    #[must_use]
     pub fn disarmed_by<'a>(stages: impl IntoIterator<Item = &'a Self>) -> bool {
         let last = stages.into_iter().filter_map(|stage| {
             let arms = stage.has_action(&Action::ArmHa {});
@@ -279,7 +258,6 @@ impl Stage {
     }
 
     /// The highest risk of these stages.
-    #[must_use]
     pub fn worst(stages: &[Self]) -> Risk {
         stages.iter().map(|stage| stage.risk).max().unwrap_or(Risk::Live)
     }
@@ -310,13 +288,11 @@ pub enum StageResult {
 impl StageResult {
     /// Whether a host that reports this result and message has voted to roll the stage back, and
     /// has not finished. An acting host has no other reason for a message.
-    #[must_use]
     pub fn is_rollback_vote(self, message: &str) -> bool {
         self == Self::Acting && !message.is_empty()
     }
 
     /// Whether the stage has ended on the host without being confirmed.
-    #[must_use]
     pub const fn is_against(self) -> bool {
         match self {
             Self::RolledBack | Self::Refused | Self::Failed => true,

@@ -42,7 +42,6 @@ pub enum Departure {
 
 impl Departure {
     /// Whether the node was declared dead.
-    #[must_use]
     pub const fn is_dead(self) -> bool {
         matches!(self, Self::Dead { .. })
     }
@@ -50,7 +49,6 @@ impl Departure {
 
 impl Tombstone {
     /// Records how a node left.
-    #[must_use]
     pub const fn new(
         name: NodeName,
         node_id: NodeId,
@@ -66,7 +64,6 @@ impl Tombstone {
     }
 
     /// How the node left. A dead node never becomes standalone, so no plan sets both fields.
-    #[must_use]
     pub const fn departure(&self) -> Departure {
         match (self.keeps_key, self.lives_alone) {
             (Some(authkey_generation), _) => Departure::Dead { authkey_generation },

@@ -4,8 +4,6 @@
 use super::{Config, Document};
 
 /// The corrected file. `None` if its syntax is right already, or if braces alone do not correct it.
-#[doc(hidden)]
-#[must_use]
 pub fn with_braces_restored(text: &str) -> Option<String> {
     if Document::parse(text.as_bytes()).problems().is_empty() {
         return None;

@@ -69,7 +69,6 @@ pub struct Node<A = String> {
 
 impl<A> Node<A> {
     /// Returns the node's votes, which default to 1.
-    #[must_use]
     pub fn votes(&self) -> u32 {
         self.quorum_votes.unwrap_or(1)
     }
@@ -104,13 +103,11 @@ pub struct QuorumDevice {
 
 impl QuorumDevice {
     /// Returns the QDevice's votes: the configured value, or the nodes' total `of_nodes` minus 1.
-    #[must_use]
     pub fn votes_of(&self, of_nodes: u64) -> u64 {
         self.votes.map_or_else(|| of_nodes.saturating_sub(1), u64::from)
     }
 
     /// Returns the keys and values, named relative to `quorum.device` as in cmap (`net.host`).
-    #[must_use]
     pub fn pairs(&self) -> Vec<(&'static str, String)> {
         let Self { model, votes, host, algorithm, tls } = self;
         let net = [("net.host", host), ("net.algorithm", algorithm), ("net.tls", tls)];
@@ -127,7 +124,6 @@ impl Config {
     }
 
     /// The link that carries the traffic in passive mode, if all of these are connected.
-    #[must_use]
     pub fn preferred_link(&self, links: &BTreeSet<LinkNumber>) -> Option<LinkNumber> {
         links
             .iter()
@@ -184,20 +180,17 @@ impl<'d, A: From<&'d str>> Config<A> {
 
 impl<A> Config<A> {
     /// Returns the node with this ID.
-    #[must_use]
     pub fn node(&self, id: NodeId) -> Option<&Node<A>> {
         self.nodes.iter().find(|node| node.id == id)
     }
 
     /// Returns the options that are set for a link.
-    #[must_use]
     pub fn link_options(&self, link: LinkNumber) -> LinkOptions {
         self.interfaces.get(&link).map(|interface| interface.options).unwrap_or_default()
     }
 
     /// Returns a link's ping interval and ping timeout in milliseconds. Unset values are derived
     /// from the token timeout (pve.md 2.5).
-    #[must_use]
     pub fn pings_millis(&self, link: LinkNumber) -> (u32, u32) {
         let options = self.link_options(link);
         let pongs = options.pong_count.filter(|count| *count > 0).unwrap_or(PONG_COUNT);
@@ -208,27 +201,23 @@ impl<A> Config<A> {
 
     /// Returns whether a link's ping interval is at least its ping timeout. Such a link flaps
     /// indefinitely (corosync.md 5.3).
-    #[must_use]
     pub fn is_pinged_too_rarely(&self, link: LinkNumber) -> bool {
         let (interval, timeout) = self.pings_millis(link);
         interval >= timeout
     }
 
     /// Returns a link's UDP port, by default 5405 plus the link number (pve.md 2.5).
-    #[must_use]
     pub fn port(&self, link: LinkNumber) -> u16 {
         self.link_options(link).port.unwrap_or(default_port(link))
     }
 
     /// Returns the effective cipher and hash. Only a default build of corosync 3.2 differs: it
     /// encrypts if the file has no settings (corosync.md 14).
-    #[must_use]
     pub fn crypto(&self) -> Crypto {
         Crypto::in_force(self.secauth, &self.totem)
     }
 
     /// Returns the effective token timeout in milliseconds.
-    #[must_use]
     pub fn token_in_force_millis(&self) -> u32 {
         let base = self.totem.token_millis.unwrap_or(TOKEN_MILLIS);
         base.saturating_add(self.token_growth_millis())
@@ -236,21 +225,18 @@ impl<A> Config<A> {
 
     /// Returns the milliseconds that `token_coefficient` adds to the token timeout. corosync counts
     /// only nodes with a `ring0_addr`, so this is 0 without link 0 (corosync.md 6.2).
-    #[must_use]
     pub fn token_growth_millis(&self) -> u32 {
         let counted = if self.has_link(LinkNumber::ZERO) { self.nodes.len() } else { 0 };
         token_growth_millis(self.totem.token_coefficient_millis, counted)
     }
 
     /// Returns the transport that corosync uses when started with this configuration.
-    #[must_use]
     pub fn transport(&self) -> Transport {
         self.totem.transport.unwrap_or(Transport::Knet)
     }
 
     /// Returns the IP version used to resolve host names when corosync starts with this
     /// configuration.
-    #[must_use]
     pub fn ip_version(&self) -> IpVersion {
         let default = match self.transport() {
             Transport::Knet | Transport::Udpu => IpVersion::Ipv6Then4,
@@ -260,19 +246,16 @@ impl<A> Config<A> {
     }
 
     /// Returns the knet link mode that corosync uses when started with this configuration.
-    #[must_use]
     pub fn link_mode(&self) -> LinkMode {
         self.totem.link_mode.unwrap_or(LinkMode::Passive)
     }
 
     /// Whether the nodes have addresses on this link.
-    #[must_use]
     pub fn has_link(&self, link: LinkNumber) -> bool {
         self.nodes.first().is_some_and(|node| node.addresses.contains_key(&link))
     }
 
     /// Returns the configured links, which are the same for every node.
-    #[must_use]
     pub fn links(&self) -> BTreeSet<LinkNumber> {
         self.nodes.first().into_iter().flat_map(|node| node.addresses.keys().copied()).collect()
     }

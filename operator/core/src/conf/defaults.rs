@@ -18,14 +18,12 @@ pub(super) const FIRST_PORT: u16 = 5405;
 pub(super) const PONG_COUNT: u32 = 2;
 
 /// Returns a link's default UDP port.
-#[must_use]
 pub fn default_port(link: LinkNumber) -> u16 {
     FIRST_PORT + u16::from(link.get())
 }
 
 /// Returns the milliseconds that `nodes` nodes add to the token timeout. `None` selects corosync's
 /// default coefficient.
-#[must_use]
 pub fn token_growth_millis(coefficient_millis: Option<u32>, nodes: usize) -> u32 {
     let beyond = u32::try_from(nodes.saturating_sub(2)).unwrap_or(u32::MAX);
     coefficient_millis.unwrap_or(TOKEN_COEFFICIENT_MILLIS).saturating_mul(beyond)

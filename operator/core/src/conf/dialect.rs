@@ -41,7 +41,6 @@ const TOTEM_3: [&str; 2] = ["link_mode", "crypto_model"];
 impl Dialect {
     /// Detects the dialect of a file. Without corosync 2 indicators, the file is read as
     /// corosync 3.
-    #[must_use]
     pub fn of(document: &Document) -> Self {
         let root = document.root();
         let totem: Vec<SectionView<'_>> = root.sections("totem").collect();
@@ -86,7 +85,6 @@ impl Dialect {
     }
 
     /// The name, as in JSON.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Corosync2 => "corosync2",

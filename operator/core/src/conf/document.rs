@@ -23,7 +23,6 @@ pub struct Document {
 
 impl Document {
     /// Parses any bytes. [`Document::problems`] lists the syntax errors.
-    #[must_use]
     pub fn parse(bytes: &[u8]) -> Self {
         // Estimate the number of parsed lines: most lines are keys, and few are shorter than 20
         // bytes.
@@ -57,37 +56,31 @@ impl Document {
     }
 
     /// The bytes, exactly those that were parsed.
-    #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         self.bytes.clone()
     }
 
     /// The bytes, borrowed.
-    #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes
     }
 
     /// Returns all syntax errors in file order. corosync's own parser stops at the first.
-    #[must_use]
     pub fn problems(&self) -> &[Problem] {
         &self.problems
     }
 
     /// Returns the root section, whose children are the top-level sections.
-    #[must_use]
     pub fn root(&self) -> SectionView<'_> {
         SectionView { document: self, at: 0 }
     }
 
     /// The first top-level section of this name, if there is one.
-    #[must_use]
     pub fn top(&self, name: &str) -> Option<SectionView<'_>> {
         self.root().sections(name).next()
     }
 
     /// The section at a path, if it is there.
-    #[must_use]
     pub fn section(&self, path: &SectionPath) -> Option<SectionView<'_>> {
         path.steps
             .iter()
@@ -96,7 +89,6 @@ impl Document {
 
     /// Returns the value of a key in the section at `path`. If the key is repeated, the last value
     /// wins, as in corosync and Proxmox VE (pve.md 2.1, 2.2).
-    #[must_use]
     pub fn value(&self, path: &SectionPath, key: &str) -> Option<Value<'_>> {
         self.section(path)?.value(key)
     }
@@ -116,19 +108,16 @@ struct Step {
 
 impl SectionPath {
     /// The root section.
-    #[must_use]
     pub fn root() -> Self {
         Self::default()
     }
 
     /// The first top-level section of this name.
-    #[must_use]
     pub fn top(name: &str) -> Self {
         Self::root().child(name, 0)
     }
 
     /// The `nth` section of this name inside, counted from 0.
-    #[must_use]
     pub fn child(mut self, name: &str, nth: usize) -> Self {
         self.steps.push(Step { name: name.to_owned(), nth });
         self
@@ -191,25 +180,21 @@ impl<'a> SectionView<'a> {
     }
 
     /// The name as written. It is empty for the root.
-    #[must_use]
     pub fn name(&self) -> &'a [u8] {
         &self.document.bytes[self.open().name()]
     }
 
     /// The opening line, counted from 1. It is 0 for the root.
-    #[must_use]
     pub fn line(&self) -> usize {
         self.open().place().line
     }
 
     /// Whether the section has a closing line. The root has none.
-    #[must_use]
     pub fn is_closed(&self) -> bool {
         !self.close().span().is_empty()
     }
 
     /// The sections directly inside, in file order.
-    #[must_use]
     pub fn all_sections(&self) -> impl DoubleEndedIterator<Item = SectionView<'a>> + use<'a> {
         let document = self.document;
         let is_section = |at: &usize| document.marks[*at].partner() != *at;
@@ -217,7 +202,6 @@ impl<'a> SectionView<'a> {
     }
 
     /// The sections of this name directly inside, in file order.
-    #[must_use]
     pub fn sections<'n>(
         &self,
         name: &'n str,
@@ -229,7 +213,6 @@ impl<'a> SectionView<'a> {
     }
 
     /// Returns the value of a key. If the key is repeated, the last value wins.
-    #[must_use]
     pub fn value(&self, key: &str) -> Option<Value<'a>> {
         self.place(key).map(|mark| self.document.value_in(mark))
     }
@@ -241,7 +224,6 @@ impl<'a> SectionView<'a> {
     }
 
     /// All keys with their values, in file order, repeated ones included.
-    #[must_use]
     pub fn keys(&self) -> impl DoubleEndedIterator<Item = (&'a [u8], Value<'a>)> + use<'a> {
         let document = self.document;
         self.places().map(|mark| (&document.bytes[mark.name()], document.value_in(mark)))

@@ -97,7 +97,6 @@ impl Encryption {
     }
 
     /// Whether the traffic is unencrypted.
-    #[must_use]
     pub fn is_plain(&self) -> bool {
         self.cipher == "none"
     }

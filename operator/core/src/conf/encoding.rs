@@ -41,7 +41,6 @@ pub enum Encoding {
 
 impl Encoding {
     /// Returns the encoding of a file, or `None` if nothing is unusual about it.
-    #[must_use]
     pub fn detect(bytes: &[u8]) -> Option<Self> {
         Some(match bytes {
             [0xef, 0xbb, 0xbf, ..] => Self::ByteOrderMark,
@@ -62,7 +61,6 @@ impl Encoding {
     /// Returns one finding about the encoding, to show in place of the lint findings that it causes
     /// (`symptoms`). It takes the program and effect of the worst of them. If none is harmful, it
     /// says that the program `reader` misreads the file.
-    #[must_use]
     pub fn finding(self, symptoms: &[Finding], reader: Reader) -> Finding {
         let effects = symptoms.iter().map(|symptom| (symptom.effect, symptom.reader));
         let worst = effects.filter(|(effect, _)| *effect != Effect::Advice).min();

@@ -13,7 +13,6 @@ use super::settings::{Keys, Settings};
 pub type Flat = BTreeMap<String, String>;
 
 /// Flattens a file of any dialect.
-#[must_use]
 pub fn flat(document: &Document) -> Flat {
     let settings = Settings::of(document);
     let mut all = Flat::new();
@@ -39,7 +38,6 @@ fn is_in_name(key: &str) -> bool {
 }
 
 /// Flattens a running daemon's cmap. Keys outside nodes and interfaces keep their names.
-#[must_use]
 pub fn flat_cmap(values: &BTreeMap<String, String>) -> Flat {
     let name = |place: &str| {
         let of = |key: &str| values.get(&format!("nodelist.node.{place}.{key}")).cloned();
@@ -63,7 +61,6 @@ fn split<'k>(key: &'k str, tree: &str) -> Option<(&'k str, &'k str)> {
 }
 
 /// Splits a flattened key into the section path and name that [`find`](super::keys::find) expects.
-#[must_use]
 pub fn section_and_name(key: &str) -> Option<(String, &str)> {
     let (place, name) = key.rsplit_once('.')?;
     let open = place.find('[').unwrap_or(place.len());

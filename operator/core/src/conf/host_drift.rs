@@ -57,7 +57,6 @@ impl HostDrift {
     }
 
     /// Whether the running value differs from /etc/pve for a key that a reload applies.
-    #[must_use]
     pub fn is_running(&self) -> bool {
         is_applied(&self.key) && !same(self.pmxcfs.as_ref(), self.running.as_ref())
     }
@@ -75,7 +74,6 @@ pub struct Places<'a> {
 }
 
 /// Returns the keys that differ between the copies, limited in number and value length.
-#[must_use]
 pub fn of_host(places: &Places<'_>) -> Vec<HostDrift> {
     let Places { pmxcfs, disk, cmap } = *places;
     let Some(disk) = disk else {

@@ -7,7 +7,6 @@ use super::flat::flat;
 /// Whether `new` has the settings of `old`, apart from added links, the priorities of links and
 /// `config_version`. Daemons that run the two files stay connected on all links of `old`. False if
 /// either file is invalid.
-#[must_use]
 pub fn only_adds_links(old: &Document, new: &Document) -> bool {
     let (Ok(before), Ok(after)) = (Config::read(old), Config::read(new)) else { return false };
     let added = &after.links() - &before.links();

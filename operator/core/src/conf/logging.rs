@@ -38,7 +38,6 @@ impl LoggingOptions {
 
     /// Returns the desired options that differ from `written`. Synonyms such as `yes` and `on` are
     /// equal.
-    #[must_use]
     pub fn beyond(self, written: Self) -> Self {
         let same_switch = self.to_syslog.map(Switch::is_on) == written.to_syslog.map(Switch::is_on);
         let [priority, before] =

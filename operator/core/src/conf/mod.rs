@@ -83,7 +83,6 @@ pub use running::{
     ping_timeout_millis, running_values, values_at_start,
 };
 pub use scan::{Problem, ProblemKind};
-#[doc(hidden)]
 pub use suspended_qdevice::QNETD_PORT;
 pub use unset_key::UnsetKey;
 pub use validation_errors::objections;

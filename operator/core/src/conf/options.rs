@@ -68,7 +68,6 @@ impl LinkOptions {
     }
 
     /// Returns the desired options that differ from `written`.
-    #[must_use]
     pub fn beyond(self, written: Self) -> Self {
         Self {
             priority: if_changed(self.priority, written.priority),
@@ -150,7 +149,6 @@ impl TotemOptions {
     }
 
     /// Returns the desired options that differ from `written`.
-    #[must_use]
     pub fn beyond(self, written: Self) -> Self {
         let own = self;
         let old = written;
@@ -228,7 +226,6 @@ impl Transport {
     }
 
     /// Whether this is knet, the only transport with multiple links, encryption and link status.
-    #[must_use]
     pub const fn is_knet(self) -> bool {
         matches!(self, Self::Knet)
     }

@@ -138,7 +138,6 @@ pub struct QuorumView {
 
 impl Overview {
     /// Summarises a document, skipping lines with syntax errors ([`Document::problems`]).
-    #[must_use]
     pub fn of(document: &Document) -> Self {
         let settings = Settings::at_runtime(document);
         let timers = Timers::of(&settings);

@@ -12,13 +12,11 @@ use crate::ids::NodeId;
 pub type Votes = BTreeMap<NodeId, u32>;
 
 /// The total votes of a nodelist. This is corosync's `expected_votes` unless that key is set.
-#[must_use]
 pub fn expected(votes: &Votes) -> u64 {
     votes.values().copied().map(u64::from).sum()
 }
 
 /// The minimum number of votes that makes a partition quorate.
-#[must_use]
 pub const fn needed(expected: u64) -> u64 {
     expected / 2 + 1
 }
@@ -26,27 +24,23 @@ pub const fn needed(expected: u64) -> u64 {
 /// The effective expected votes once all nodes have been online. corosync raises a lower configured
 /// value to the votes that it sees, including those of a QDevice that does not currently vote
 /// (pve.md 5.3).
-#[must_use]
 pub fn expected_in_force(configured: u64, seen_votes: u64) -> u64 {
     configured.max(seen_votes)
 }
 
 /// The minimum number of votes that makes a partition of `nodes` nodes quorate. With `two_node`,
 /// one vote is enough for a partition of at most two nodes, in a cluster of any size.
-#[must_use]
 pub const fn needed_by(nodes: usize, expected: u64, two_node: bool) -> u64 {
     if two_node && nodes <= 2 { 1 } else { needed(expected) }
 }
 
 /// Whether `present` of `expected` votes are quorate.
-#[must_use]
 pub const fn is_quorate(present: u64, expected: u64) -> bool {
     present >= needed(expected)
 }
 
 /// Whether the nodes in both nodelists have quorum under the new one on their own. An added node
 /// does not run yet, and a removed node no longer runs.
-#[must_use]
 pub fn staying_are_quorate(old: &Votes, new: &Votes) -> bool {
     let staying = new.iter().filter(|(id, _)| old.contains_key(id));
     let present = staying.map(|(_, votes)| u64::from(*votes)).sum();
@@ -54,7 +48,6 @@ pub fn staying_are_quorate(old: &Votes, new: &Votes) -> bool {
 }
 
 /// The number of single votes by which two nodelists differ. An unlisted node has 0 votes.
-#[must_use]
 pub fn distance(old: &Votes, new: &Votes) -> u64 {
     let of = |list: &Votes, id: &NodeId| u64::from(list.get(id).copied().unwrap_or(0));
     let gone = old.keys().filter(|id| !new.contains_key(id));
@@ -66,7 +59,6 @@ pub fn distance(old: &Votes, new: &Votes) -> u64 {
 /// While a new configuration propagates, some hosts use the old nodelist and some the new one.
 /// Lists that differ by at most one vote are safe, because two disjoint majorities would need more
 /// votes than exist. The tests check this exhaustively.
-#[must_use]
 pub fn majorities_meet(old: &Votes, new: &Votes) -> bool {
     distance(old, new) <= 1
 }
@@ -74,7 +66,6 @@ pub fn majorities_meet(old: &Votes, new: &Votes) -> bool {
 /// Whether every partition that is quorate under the old nodelist with the QDevice's votes overlaps
 /// every partition that is quorate under the new nodelist without them. `running` nodes are online,
 /// and every node has one vote.
-#[must_use]
 pub const fn parts_meet((old, of_device): (u64, u64), new: u64, running: u64) -> bool {
     let fewest = needed(old + of_device).saturating_sub(of_device);
     fewest + needed(new) > running

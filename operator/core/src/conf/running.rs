@@ -24,7 +24,6 @@ pub struct ChangedValues {
 
 /// Returns the cmap keys that the operator's stages change, with their values under this
 /// configuration. Numbers are decimal. Keys that the file does not set are absent, as in cmap.
-#[must_use]
 pub fn running_values(config: &Config) -> Vec<(String, String)> {
     let nodes = config.nodes.iter().enumerate().flat_map(|(at, node)| {
         let values = node_values(Some(node)).into_iter();
@@ -123,7 +122,6 @@ fn other_values(config: &Config) -> Vec<(Key, String)> {
 ///
 /// cmap can show a new value while the daemon still uses the old one (corosync.md 5.3). Only a
 /// start after the file was written proves that they are active.
-#[must_use]
 pub fn values_at_start(config: &Config) -> BTreeMap<String, String> {
     BTreeMap::from([
         (LINK_MODE.to_owned(), config.link_mode().to_string()),
@@ -171,7 +169,6 @@ fn effective_values(config: &Config) -> impl Iterator<Item = (Key, String)> + '_
 /// Returns the ping timers that corosync derives from the token timeout where the file sets none.
 /// It only recomputes them at the reload *after* the one that changes the timeout
 /// (corosync.md 5.4).
-#[must_use]
 pub fn derived_pings(config: &Config) -> Vec<(String, String)> {
     default_pings(config).map(format_entry).collect()
 }
@@ -188,7 +185,6 @@ fn default_pings(config: &Config) -> impl Iterator<Item = (Key, String)> + '_ {
 
 /// Returns the longest ping timeout of any link in milliseconds, which is how long a link can still
 /// count as connected after its last reply.
-#[must_use]
 pub fn ping_timeout_millis(config: &Config) -> u32 {
     config.links().into_iter().map(|link| config.pings_millis(link).1).max().unwrap_or(0)
 }
@@ -207,7 +203,6 @@ fn pings(
 
 /// Returns the keys that a reload from `old` to `new` changes. The effective token timeout is
 /// included if either of its components changes, even if their sum does not.
-#[must_use]
 pub fn changed_values(old: &Config, new: &Config) -> ChangedValues {
     let before = other_values(old);
     let after = other_values(new);

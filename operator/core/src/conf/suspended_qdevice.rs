@@ -11,7 +11,6 @@ use super::values::from_text;
 pub(super) const SUSPENDED: &str = "pvecm_suspended";
 
 /// The default of `quorum.device.net.port`.
-#[doc(hidden)]
 pub const QNETD_PORT: u16 = 5403;
 
 impl Document {
@@ -32,8 +31,6 @@ impl Document {
     }
 
     /// The TCP port of QNetd, for an active or a suspended QDevice.
-    #[doc(hidden)]
-    #[must_use]
     pub fn qnetd_port(&self) -> u16 {
         self.qnetd_value("port").and_then(from_text).unwrap_or(QNETD_PORT)
     }

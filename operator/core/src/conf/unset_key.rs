@@ -11,7 +11,6 @@ use crate::ids::LinkNumber;
 
 /// A key that a reload resets when the file lacks it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum UnsetKey {
     /// `totem.token`.
     Token,
@@ -90,7 +89,6 @@ impl Config {
     ///
     /// Without link 0, corosync adds nothing for further nodes (corosync.md 6.2). The file then has the
     /// total, even if that is the default.
-    #[must_use]
     pub fn base_token_millis(&self) -> Option<u32> {
         let written = self.totem.token_millis?;
         if self.has_link(LinkNumber::ZERO) {

@@ -13,7 +13,6 @@ use super::values::ConfError;
 
 /// Returns the reasons why [`Config::read`] rejects a document, once each and grouped by section.
 /// The result is empty if and only if it accepts the document.
-#[must_use]
 pub fn objections(document: &Document) -> Vec<ConfError> {
     let problems = document.problems().iter().cloned().map(ConfError::from);
     let mut found: Vec<ConfError> = problems.collect();

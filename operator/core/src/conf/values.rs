@@ -110,7 +110,6 @@ pub enum ConfError {
 ///
 /// `None` means no match, in which case pmxcfs never distributes the file. A file with invalid
 /// UTF-8 never matches (measured with `GRegex` in glib 2.74).
-#[must_use]
 pub fn first_version_for_pmxcfs(bytes: &[u8]) -> Option<ConfigVersion> {
     let text = std::str::from_utf8(bytes).ok()?;
     let digits = version_digits(text)?;
@@ -133,7 +132,6 @@ pub(super) fn version_digits(text: &str) -> Option<Range<usize>> {
 impl Document {
     /// Returns `totem.config_version` without validating the rest of the file. Returns `None` if it
     /// is missing, is not a plain number, or corosync and pmxcfs read different values.
-    #[must_use]
     pub fn version(&self) -> Option<ConfigVersion> {
         let value = self.top("totem")?.value("config_version")?;
         let version = ConfigVersion(plain_number(value.bytes)?);

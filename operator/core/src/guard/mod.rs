@@ -2,7 +2,7 @@
 //!
 //! [`prove`] is the only way to turn a `Plan<Proposed>` into a `Plan<Proven>`.
 //! The guards use only the plan and the `Situation`. Each guard's comment names the
-//! outage that it prevents, and a `Veto` reports which one failed. Guards never repair a plan.
+//! outage that it prevents, and a `Refusal` reports which one failed. Guards never repair a plan.
 //! They refuse it as a whole.
 //!
 //! Each kind of change has its guards in `kinds`, and the others are in `kinds::common::guard`.
@@ -11,6 +11,5 @@ mod prove;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use crate::compat::plan::guard;
 pub use crate::reason::refusal::Refusal;
 pub use prove::prove;

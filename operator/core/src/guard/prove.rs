@@ -8,12 +8,11 @@ use crate::kinds::common::guard::{
 use crate::kinds::definition::{ArmedHa, Guard, guards};
 use crate::kinds::ha;
 use crate::kinds::list::definition;
-use crate::reason::Veto;
 use crate::reason::refusal::Refusal;
 use crate::situation::Situation;
 
 /// Runs all guards on a plan. Returns the verified plan, or the first guard's refusal.
-pub fn prove(plan: Plan<Proposed>, situation: Situation<'_>) -> Result<Plan<Proven>, Veto> {
+pub fn prove(plan: Plan<Proposed>, situation: Situation<'_>) -> Result<Plan<Proven>, Refusal> {
     let target = situation.target();
     let situation = situation.with_spec(&target);
     let leaving = situation.leaving();

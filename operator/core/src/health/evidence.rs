@@ -80,14 +80,12 @@ pub struct LogLine {
 
 impl LogLine {
     /// Whether systemd wrote it.
-    #[must_use]
     pub const fn is_of_systemd(&self) -> bool {
         self.process == 1
     }
 }
 
 /// The programs' own lines from the last seconds of a log.
-#[must_use]
 pub fn last_burst(log: &[LogLine]) -> Vec<String> {
     let end = log.last().map_or(0, |line| line.secs);
     let is_own_and_late = |line: &&LogLine| !line.is_of_systemd() && line.secs + BURST_SECS >= end;
@@ -96,7 +94,6 @@ pub fn last_burst(log: &[LogLine]) -> Vec<String> {
 
 /// Quotes a server's last complaints. Connections from outside the `cluster` are left out, because
 /// their errors have other causes, and their user names may be mistyped passwords.
-#[must_use]
 pub fn quote_server(log: &[LogLine], cluster: &[IpNet]) -> String {
     let is_foreign = |word: &str| {
         word.trim_matches([':', ',', '"', '[', ']']).parse().is_ok_and(|ip: IpAddr| {
@@ -128,7 +125,6 @@ pub(super) fn quote_errors(log: &[String]) -> String {
 
 /// Quotes a program's output, without a full stop. If that is too long, its first line and its last
 /// lines stay.
-#[must_use]
 pub fn quote(output: &str) -> String {
     let mut lines = distinct_lines(output);
     let length = |lines: &[String]| lines.iter().map(|it| it.chars().count() + 2).sum::<usize>();

@@ -5,28 +5,21 @@
 //! holds a problem back until it has lasted, and [`notify`] decides what to send.
 
 mod cluster;
-#[doc(hidden)]
 pub mod evidence;
 pub mod host;
-#[doc(hidden)]
 pub mod last_boot;
 pub mod notify;
 mod onsets;
 pub(crate) mod other_traffic;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
 pub mod trials;
 mod warnings;
 
-#[allow(deprecated, reason = "keeps the paths of earlier releases")]
-pub use crate::compat::situation::diagnose;
 pub use crate::reason::code::{Code, Effect, Severity};
-#[doc(hidden)]
 pub use crate::situation::host_health::Warning;
 pub use crate::situation::host_health::{HostHealth, Outages, PathTest};
 pub use crate::situation::problem::{Acceptance, Problem, Subject, without_symptoms};
 pub use cluster::{Scope, WaitingRepair, find_problems};
 pub use onsets::Onsets;
-#[doc(hidden)]
 pub use warnings::rare_warnings;

@@ -24,13 +24,11 @@ impl Onsets {
     }
 
     /// How long a key has been there without a gap.
-    #[must_use]
     pub fn age(&self, key: &str, now: Duration) -> Duration {
         self.0.get(key).map_or(Duration::ZERO, |since| now.saturating_sub(*since))
     }
 
     /// Whether there is no key.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -38,7 +36,6 @@ impl Onsets {
 
 impl Problem {
     /// How long this risk may last before it is a warning. `None` if it stays what it is.
-    #[must_use]
     pub const fn grace_period(&self) -> Option<Duration> {
         let is_risk = matches!(self.severity, Severity::Risk);
         if is_risk && self.code.is_suspended_protection() && !self.is_harmless {
@@ -49,7 +46,6 @@ impl Problem {
     }
 
     /// The severity once the problem has lasted this long.
-    #[must_use]
     pub fn severity_after(&self, age: Duration) -> Severity {
         let is_overdue = self.grace_period().is_some_and(|period| age >= period);
         if is_overdue { Severity::Warning } else { self.severity }
@@ -64,7 +60,6 @@ impl Problem {
     ///
     /// A new HA master takes over two minutes after the old one has failed. An administrator needs
     /// some time to stop HA on all nodes.
-    #[must_use]
     pub const fn delay(&self, is_changing: bool) -> Duration {
         Duration::from_secs(match self.severity {
             _ if matches!(self.code, Code::HaWithoutMaster) => 130,

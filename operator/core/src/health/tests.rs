@@ -4,29 +4,21 @@
 mod host;
 mod notify;
 
-use std::collections::BTreeMap;
-
 use super::{
     Code, HostHealth, Outages, PathTest, Problem, Scope, Severity, Subject, find_problems,
 };
-use crate::ids::HostName;
 use crate::net::link_quality::LinkClass;
 use crate::plan::tests::rejoin::{renumbered, with_disk};
 use crate::plan::tests::restore::ADDRESS;
-use crate::plan::tests::world::{World, host, id, link};
+use crate::plan::tests::world::{Reports, World, host, id, link};
 use crate::situation::Situation;
 
-type Reports = BTreeMap<HostName, HostHealth>;
-
 fn problems(world: &World, health: &Reports) -> Vec<Problem> {
+    let world = world.reporting(health);
     let namespace = Some("pve".to_owned());
     let cluster = Some("prod".to_owned());
     let scope = Scope { has_all_reports: true, namespace, cluster, ..Scope::default() };
-    find_problems(
-        &world.text(),
-        Situation { health, ..Situation::of_hosts(&world.observed) },
-        &scope,
-    )
+    find_problems(&world.text(), Situation::of_hosts(&world.observed), &scope)
 }
 
 fn headlines(world: &World, health: &Reports) -> Vec<String> {
@@ -146,7 +138,7 @@ fn forced_quorum_is_only_advised_if_no_other_partition_can_have_quorum() {
         report(1, |it| it.tests = [3, 4, 5].map(|n| ((link(0), id(n)), PathTest::Silent)).into());
     let alone = find_problems(
         &world.text(),
-        Situation { health: &silent, ..Situation::of_hosts(&world.observed) },
+        Situation::of_hosts(&world.reporting(&silent).observed),
         &Scope::default(),
     );
     assert_eq!(advice(alone)[..3], ["switch it on"; 3]);

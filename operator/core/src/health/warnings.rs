@@ -8,7 +8,6 @@ const MOST_WARNINGS: usize = 4;
 
 /// The warnings in the order of their first lines, because later ones follow from earlier ones. Lines
 /// that differ only in numbers count as one, and the last of them is quoted.
-#[must_use]
 pub fn rare_warnings(daemon: &str, log: &[LogLine]) -> Vec<Warning> {
     let mut found: Vec<Warning> = Vec::new();
     for line in log.iter().filter(|line| !line.is_of_systemd() && !is_routine(&line.text)) {

@@ -80,7 +80,6 @@ pub fn has_taken_effect(
 }
 
 /// Identifies the current contents of the file that the stage writes.
-#[must_use]
 pub fn current_file(pending: &Pending, observed: &HostState) -> WhichConfig {
     let Pending { stage, parent, .. } = pending;
     let on_disk = || which(stage, parent.as_deref(), observed.pmxcfs_conf.as_deref());
@@ -89,7 +88,6 @@ pub fn current_file(pending: &Pending, observed: &HostState) -> WhichConfig {
 
 /// Whether a rollback would now cost quorum or cut off a member, because a node or link failed
 /// during the stage.
-#[must_use]
 pub fn must_stay(stage: &Stage, corosync: Option<&CorosyncView>) -> bool {
     let configs = read_config(&stage.config).zip(stage.back.as_ref().and_then(read_config));
     let rule = definition(stage.change_kind()).rollback.must_stay;

@@ -8,7 +8,6 @@ use crate::kinds::common::guard::config::check_returns_to_previous;
 use crate::kinds::common::guard::input::{GuardInput, Step};
 use crate::node::state::CorosyncView;
 use crate::node::verify::reload_must_stay;
-use crate::reason::Veto;
 use crate::reason::refusal::Refusal;
 
 pub(crate) struct Definition {
@@ -105,7 +104,7 @@ impl Rollback {
 /// A guard. It has its path because function pointers cannot be compared reliably.
 pub(crate) struct Guard {
     pub path: &'static str,
-    pub check: fn(&GuardInput<'_>) -> Result<(), Veto>,
+    pub check: fn(&GuardInput<'_>) -> Result<(), Refusal>,
 }
 
 impl Guard {
@@ -117,7 +116,7 @@ impl Guard {
 
 macro_rules! guards {
     ($($check:path),* $(,)?) => {
-        &[$($crate::kinds::definition::Guard { path: stringify!($check), check: |case| $check(case).map_err($crate::reason::Veto::from) }),*]
+        &[$($crate::kinds::definition::Guard { path: stringify!($check), check: $check }),*]
     };
 }
 pub(crate) use guards;

@@ -1,5 +1,4 @@
 //! A host's network: the files with its addresses and name, and the quality of its links.
 
-#[doc(hidden)]
 pub mod host_files;
 pub mod link_quality;

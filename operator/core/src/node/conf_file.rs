@@ -48,26 +48,22 @@ impl Eq for ConfFile {}
 
 impl ConfFile {
     /// The digest of the bytes.
-    #[must_use]
     pub fn digest(&self) -> Digest {
         *self.0.digest.get_or_init(|| Digest::of(&self.0.bytes))
     }
 
     /// `config_version`, where it is a number.
-    #[must_use]
     pub fn version(&self) -> Option<ConfigVersion> {
         *self.0.version.get_or_init(|| Document::parse(&self.0.bytes).version())
     }
 
     /// Returns the configuration, if it is valid.
-    #[must_use]
     pub fn config(&self) -> Option<&Config> {
         let read = || Config::parse(&self.0.bytes).ok();
         self.0.config.get_or_init(read).as_ref()
     }
 
     /// Returns the file in `known` with the same bytes, to reuse its cache, or else `self`.
-    #[must_use]
     pub fn or_known(self, known: [&Option<Self>; 2]) -> Self {
         known.into_iter().flatten().find(|known| **known == self).cloned().unwrap_or(self)
     }

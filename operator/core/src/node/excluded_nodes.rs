@@ -15,7 +15,6 @@ use crate::conf::Config;
 use crate::ids::NodeId;
 
 /// The nodes that are listed both before and after a stage but do not take part in it.
-#[must_use]
 pub fn left_out(stage: &Stage, parent: Option<&str>) -> BTreeSet<NodeId> {
     let ids = |text: &str| -> BTreeSet<NodeId> {
         // Other checks reject a configuration that cannot be parsed.

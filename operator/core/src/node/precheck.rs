@@ -11,8 +11,6 @@ use crate::conf::Config;
 use crate::ids::{HostName, LinkNumber};
 use crate::pve::ha::Ha;
 
-pub use crate::kinds::checks::{check_member, check_still_prepared, verify_stage};
-
 /// Checks that the configuration from before the stage (its parent) is fully applied and that this
 /// host is quorate.
 pub fn parent_is_active(parent: Option<&Parent>, observed: &HostState) -> Result<(), CheckFailure> {
@@ -114,7 +112,6 @@ pub fn check_standalone(observed: &HostState) -> Result<(), CheckFailure> {
 
 /// Whether the host may be in the nodelist. A node's name can differ from its PveHost's, so any
 /// offline node could be this host.
-#[must_use]
 pub fn may_be_listed(text: &str, host: &HostName, observed: &HostState) -> bool {
     let Ok(config) = Config::parse(text) else { return true };
     let members = observed.corosync.as_ref().map(|corosync| &corosync.members);

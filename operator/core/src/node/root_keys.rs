@@ -23,13 +23,11 @@ pub struct RootKey {
 }
 
 /// The base64 data of the key in a line of `authorized_keys` or of a `.pub` file.
-#[must_use]
 pub fn key_data(line: &str) -> Option<&str> {
     line.split_whitespace().find(|word| word.starts_with("AAAA"))
 }
 
 /// Identifies the key in a line, regardless of its options and its comment.
-#[must_use]
 pub fn key_digest(line: &str) -> Option<Digest> {
     key_data(line).map(|data| Digest::of(data.as_bytes()))
 }
@@ -46,7 +44,6 @@ pub struct Revocation {
 impl Revocation {
     /// For a node that has left the cluster. A newer machine with the same name counts as another
     /// node.
-    #[must_use]
     pub fn of_removed(gone: &Tombstone, keys: &[RootKey]) -> Self {
         let is_gone =
             |key: &&RootKey| key.node == gone.name.as_str() && key.machine_id == gone.machine_id;
@@ -58,14 +55,12 @@ impl Revocation {
     }
 
     /// For the old machine of a node that was reinstalled. Its key is no longer reported.
-    #[must_use]
     pub fn of_replaced(node: &str, keys: &[RootKey]) -> Self {
         let protected = keys.iter().map(|key| key.digest).collect();
         Self { comment: format!("root@{node}"), key: None, protected }
     }
 
     /// For a former peer of the host `own`, which has left the cluster.
-    #[must_use]
     pub fn of_peer(peer: &str, own: &str, keys: &[RootKey]) -> Self {
         let of = |node: &str| keys.iter().find(|key| key.node == node).map(|key| key.digest);
         Self {
@@ -76,7 +71,6 @@ impl Revocation {
     }
 
     /// Whether the line is to be revoked.
-    #[must_use]
     pub fn matches(&self, line: &str) -> bool {
         let digest = key_digest(line);
         if line.starts_with('#') || digest.is_some_and(|digest| self.protected.contains(&digest)) {
@@ -92,7 +86,6 @@ impl Revocation {
 
     /// Whether the node keeps its access because a remaining node has the same key, as a clone
     /// does.
-    #[must_use]
     pub fn is_key_shared(&self) -> bool {
         self.key.is_some_and(|key| self.protected.contains(&key))
     }

@@ -15,7 +15,6 @@ use crate::conf::{Config, Document, Node, edit, flat_cmap, running_values};
 use crate::ids::ConfigVersion;
 
 /// Returns the file that corosync runs. `earlier` has the files that it ran before, newest first.
-#[must_use]
 pub fn identify(state: &HostState, earlier: &[ConfFile]) -> Option<ConfFile> {
     let cmap = &*state.corosync.as_ref()?.values;
     let version = state.running_version()?;

@@ -56,7 +56,6 @@ impl Release {
 
     /// Returns the stage from the plan that starts at `parent`, if it involves this host and this
     /// host's previous stage succeeded.
-    #[must_use]
     pub fn select(
         self,
         me: &HostName,

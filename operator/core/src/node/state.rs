@@ -73,7 +73,6 @@ pub struct HostState {
 
 impl HostState {
     /// Reuses the parsed files of an earlier observation where their bytes are unchanged.
-    #[must_use]
     pub fn after(mut self, before: &Self) -> Self {
         let known = |file: ConfFile| file.or_known([&before.pmxcfs_conf, &before.disk_conf]);
         self.pmxcfs_conf = self.pmxcfs_conf.map(known);
@@ -83,7 +82,6 @@ impl HostState {
     }
 
     /// Whether both copies of corosync.conf and cmap are the same as in `other`.
-    #[must_use]
     pub fn has_places_of(&self, other: &Self) -> bool {
         fn cmap(seen: &HostState) -> Option<&Arc<BTreeMap<String, String>>> {
             seen.corosync.as_ref().map(|corosync| &corosync.values)
@@ -94,7 +92,6 @@ impl HostState {
     }
 
     /// Whether corosync reports quorum.
-    #[must_use]
     pub fn quorate(&self) -> bool {
         self.corosync.as_ref().is_some_and(|corosync| corosync.quorate)
     }
@@ -102,14 +99,12 @@ impl HostState {
     /// Whether the cluster's file is on disk but corosync runs an older version. A reload affects
     /// all members, so without quorum this is true only if all other members already run that
     /// version. The old version may be why this host lacks quorum.
-    #[must_use]
     pub fn missed_a_reload(&self) -> bool {
         self.unloaded_version().is_some_and(|version| self.quorate() || self.others_run(version))
     }
 
     /// Whether no member of this partition has loaded the cluster's file. The node that was to
     /// request the reload has failed after the write.
-    #[must_use]
     pub fn all_missed_a_reload(&self) -> bool {
         self.unloaded_version().and(self.running_version()).is_some_and(|it| self.others_run(it))
     }
@@ -125,7 +120,6 @@ impl HostState {
     }
 
     /// `totem.config_version` of the running daemon.
-    #[must_use]
     pub fn running_version(&self) -> Option<ConfigVersion> {
         let values = &self.corosync.as_ref()?.values;
         // Without `config_version`, corosync runs as version 0.
@@ -135,7 +129,6 @@ impl HostState {
 
     /// Returns the differences between /etc/pve, the disk and the running corosync. Without a file
     /// in /etc/pve there is no reference, and so no drift.
-    #[must_use]
     pub fn drift(&self) -> Vec<HostDrift> {
         let Some(pmxcfs) = &self.pmxcfs_conf else { return Vec::new() };
         let cmap = self.corosync.as_ref().map(|corosync| &*corosync.values);
@@ -145,7 +138,6 @@ impl HostState {
     /// Returns the values that a newly observed corosync started with, taken from corosync.conf if
     /// it runs that version. The result can be wrong if corosync reloaded while the agent was down.
     /// Such an error triggers no restart, because the assumed value equals the desired one.
-    #[must_use]
     pub fn started_with(&self) -> BTreeMap<String, String> {
         let config = self.disk_conf.as_ref().and_then(ConfFile::config);
         let holds = config.filter(|config| Some(config.version) == self.running_version());
@@ -188,19 +180,16 @@ pub struct CorosyncView {
 
 impl CorosyncView {
     /// Whether corosync reports link states, which only the knet transport does.
-    #[must_use]
     pub fn has_links(&self) -> bool {
         runs_on(&self.values) == Transport::Knet.to_string()
     }
 
     /// Whether corosync runs with `two_node`.
-    #[must_use]
     pub fn has_two_node(&self) -> bool {
         self.values.get("quorum.two_node").is_some_and(|value| value == "1")
     }
 
     /// Whether a node is in the membership, or a link to it is connected.
-    #[must_use]
     pub fn sees(&self, node: NodeId) -> bool {
         let mut links = self.links.iter();
         self.members.contains(&node) || links.any(|((to, _), connected)| *to == node && *connected)
@@ -208,7 +197,6 @@ impl CorosyncView {
 
     /// Whether all other members run this version. Each member announces its version after a
     /// reload.
-    #[must_use]
     pub fn others_run(&self, version: ConfigVersion) -> bool {
         let mut others = self.members.iter().filter(|node| Some(**node) != self.local);
         others.all(|node| self.member_runs(*node, version))
@@ -222,7 +210,6 @@ impl CorosyncView {
 
 /// Returns the running transport. cmap shows the one that corosync started with, even after a
 /// reload with another (facts/corosync.md 5.6).
-#[must_use]
 pub fn runs_on(values: &BTreeMap<String, String>) -> String {
     values.get(TRANSPORT).cloned().unwrap_or_else(|| Transport::Knet.to_string())
 }
@@ -266,7 +253,6 @@ pub struct StoredCertificate {
 
 impl StoredCertificate {
     /// Whether it was issued.
-    #[must_use]
     pub const fn is_issued(&self) -> bool {
         self.issued.is_some()
     }
@@ -283,13 +269,11 @@ pub struct InstalledCertificates {
 
 impl InstalledCertificates {
     /// Whether the staged certificate has been issued and installed, possibly by an earlier change.
-    #[must_use]
     pub fn is_taken(&self) -> bool {
         self.laid.as_ref().is_some_and(StoredCertificate::is_issued)
     }
 
     /// Whether the daemon has a certificate to start with, staged or in use.
-    #[must_use]
     pub fn has_one(&self) -> bool {
         [&self.laid, &self.in_use].into_iter().flatten().any(StoredCertificate::is_issued)
     }
@@ -306,7 +290,6 @@ pub struct InterfaceAddress {
 
 impl InterfaceAddress {
     /// The address without its prefix length.
-    #[must_use]
     pub fn ip(&self) -> Option<IpAddr> {
         self.cidr.split_once('/')?.0.parse().ok()
     }

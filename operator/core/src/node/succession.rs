@@ -15,7 +15,6 @@ pub const REPLACEMENT_STEPS: &str = "If the server's node stays down, replace th
 /// The server that an agent obeys. The agent stores this, and tells it to the other agents.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct EnrolledServer {
     /// The digest of the public key of the server's CA.
     pub id: String,
@@ -29,7 +28,6 @@ pub struct EnrolledServer {
 
 impl EnrolledServer {
     /// The record after an enrolment. `former` is the server that the new one replaces.
-    #[must_use]
     pub fn new(id: String, url: String, enrolled_seconds: i64, former: Option<Self>) -> Self {
         let mut replaced = BTreeSet::new();
         if let Some(former) = former {
@@ -42,7 +40,6 @@ impl EnrolledServer {
 
     /// Whether another agent's server has replaced this one. Clocks matter only if each has replaced
     /// the other, which takes a restored backup.
-    #[must_use]
     pub fn is_replaced_by(&self, other: &Self) -> bool {
         let is_mutual = self.replaced.contains(&other.id);
         other.replaced.contains(&self.id)

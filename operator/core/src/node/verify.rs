@@ -9,12 +9,6 @@ use crate::conf::{Config, Node};
 use crate::ids::{ConfigVersion, LinkNumber, NodeId};
 use crate::protocol::WhichConfig;
 
-pub use crate::kinds::authkey::host::AuthkeyProof;
-pub use crate::kinds::checks::{current_file, has_taken_effect, must_stay};
-pub use crate::kinds::join::host::needs_joiner;
-pub use crate::kinds::refresh::host::{check_reloaded, has_pings};
-pub use crate::kinds::restart::host::{has_restarted, is_restarted, running_config};
-
 /// Checks that the stage has taken effect on this host, and returns the first failure. Only
 /// observed state counts, never a command's exit status (facts/corosync.md 4).
 pub fn holds(stage: &Stage, me: Option<NodeId>, observed: &HostState) -> Result<(), CheckFailure> {
@@ -146,7 +140,6 @@ fn check_probe(probe: &Probe, corosync: &CorosyncView) -> Result<(), CheckFailur
 
 /// Identifies which of the stage's configurations these bytes are. `New` takes precedence, because
 /// it equals the previous configuration in a stage that writes nothing.
-#[must_use]
 pub fn which(stage: &Stage, parent: Option<&str>, bytes: Option<&[u8]>) -> WhichConfig {
     let Some(bytes) = bytes else {
         return if parent.is_none() { WhichConfig::Parent } else { WhichConfig::Other };
@@ -164,7 +157,6 @@ pub fn which(stage: &Stage, parent: Option<&str>, bytes: Option<&[u8]>) -> Which
 
 /// Whether the local disk keeps the stage's file after a rollback, because pmxcfs is down and does
 /// not deliver the rollback's. The next reload could then cut this host off from the others.
-#[must_use]
 pub fn misses_rollback(pending: &Pending, observed: &HostState) -> bool {
     let Pending { stage, parent, .. } = pending;
     matches!(stage.kind(), StageKind::Reload { .. })

@@ -18,7 +18,6 @@ use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 
 /// Returns the keys in which a configuration differs from the spec. Empty if it cannot be parsed.
-#[must_use]
 pub fn wishes(
     desired: &DesiredCluster,
     observed: &ObservedCluster,

@@ -11,9 +11,9 @@ use super::report::Report;
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::guard::prove;
 use crate::kinds::join::review::JoinReview;
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
+use crate::reason::Obstacle;
 use crate::reason::refusal::Refusal;
-use crate::reason::{Obstacle, Veto};
 use crate::situation::Situation;
 
 /// Bounds the loop. A cluster has at most 64 nodes, and each takes one change to leave or to join.
@@ -29,7 +29,6 @@ pub struct Forecast {
 }
 
 /// Predicts the changes that follow these stages.
-#[must_use]
 pub fn later_changes(situation: Situation<'_>, stages: &[Stage]) -> Forecast {
     let mut found = Found::default();
     let end = follow(situation, stages, &mut found);
@@ -40,14 +39,13 @@ pub fn later_changes(situation: Situation<'_>, stages: &[Stage]) -> Forecast {
 ///
 /// Armed HA counts only for a move or a rename, which should not rest halfway. Other work, such as
 /// the removal of a dead node, is of use even if the change after it has to wait.
-#[must_use]
 pub fn later_obstacle(situation: Situation<'_>, stages: &[Stage]) -> Option<Obstacle> {
     let mut found = Found::default();
     let end = follow(situation, stages, &mut found).err();
     let minds_ha = situation.intent().is_some();
-    let lasts = |obstacle: &Obstacle| match obstacle.cause.blocker() {
-        Blocker::HaCannotDisarm => minds_ha,
-        blocker => !blocker.is_temporary(),
+    let lasts = |obstacle: &Obstacle| match obstacle.cause {
+        Cause::HaCannotDisarm => minds_ha,
+        cause => !cause.is_temporary(),
     };
     end.filter(lasts).or_else(|| found.armed_ha.filter(|_| minds_ha))
 }
@@ -70,18 +68,22 @@ fn follow(present: Situation<'_>, stages: &[Stage], found: &mut Found) -> Result
             break;
         }
         JoinReview(present).review(&mut next.plan, projected.observed)?;
-        let veto = prove(next.plan.clone(), projected).err();
-        if let Some(veto @ Veto { refusal: Refusal::HaActive { .. }, .. }) = &veto {
-            found.armed_ha.get_or_insert_with(|| Obstacle::from(veto));
+        let refusal = prove(next.plan.clone(), projected).err();
+        if let Some(refusal @ Refusal::HaActive { .. }) = &refusal {
+            found.armed_ha.get_or_insert_with(|| Obstacle::from(refusal));
         }
-        if let Some(veto) = veto.filter(|veto| !veto.refusal.may_pass()) {
-            let (refusal, cure) = veto.refusal.template();
+        // The projection does not predict when a temporary fault ends, but it does predict the votes.
+        let is_certain = |refusal: &Refusal| {
+            !refusal.cause().is_temporary() || matches!(refusal, Refusal::NotQuorate { .. })
+        };
+        if let Some(refusal) = refusal.filter(is_certain) {
+            let (why, cure) = refusal.template();
             let message = format!(
-                "the spec also needs the change \"{}\", which the guard {} refuses: {refusal}",
+                "the spec also needs the change \"{}\", which the guard {} refuses: {why}",
                 next.plan.summary,
-                veto.cause.reason()
+                refusal.cause()
             );
-            return Err(Obstacle::new(Blocker::LaterChangeRefused, message).cured_by(cure));
+            return Err(Obstacle::new(Cause::LaterChangeRefused, message).cured_by(cure));
         }
         projection.apply(&next.plan.stages);
         found.changes.push(next.plan);
@@ -103,7 +105,7 @@ pub(super) fn refuse_unreachable(
         Motive::Spec => removes_a_voter(&plan.stages),
     };
     match follow(present, &plan.stages, &mut Found::default()) {
-        Err(obstacle) if must_wait || !obstacle.cause.blocker().is_temporary() => {
+        Err(obstacle) if must_wait || !obstacle.cause.is_temporary() => {
             let first = &plan.summary;
             Err(obstacle.and(&format!(
                 "no change starts until the whole spec can be applied (the first would be: {first})"

@@ -16,7 +16,6 @@ use crate::situation::observed::ObservedCluster;
 /// Returns whether every difference between this configuration and the spec is a manual edit since
 /// the last change, so that a plan would only revert edits. Returns false if there is no
 /// difference.
-#[must_use]
 pub fn only_edited(desired: &DesiredCluster, observed: &ObservedCluster, text: &ConfText) -> bool {
     let wanted = wishes(desired, observed, text);
     !wanted.is_empty() && edited(desired, observed, text).wanted.len() == wanted.len()
@@ -59,7 +58,6 @@ pub(crate) fn edited(
 
 /// Returns whether the last change left each of these lines matching the spec, so that a plan would
 /// only revert manual edits.
-#[must_use]
 pub fn is_only_edited(
     desired: &DesiredCluster,
     observed: &ObservedCluster,

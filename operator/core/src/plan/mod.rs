@@ -37,18 +37,11 @@ pub(crate) mod tests;
 
 pub use crate::kinds::common::plan::managed_keys::{ManagedKeys, is_managed};
 pub use crate::kinds::common::plan::name_resolution::name_warnings;
-pub use crate::reason::blocker::{Blocker, Class};
 pub use crate::situation::symptoms::Symptoms;
 pub use differing_keys::wishes;
 pub use forecast::{Forecast, later_changes, later_obstacle};
 pub(crate) use propose::planned_repair;
-pub use propose::{Planned, Proposal, propose};
+pub use propose::{Proposal, propose};
 pub use remarks::{later_remarks, remarks_on};
 pub use report::{Report, State};
 pub use stale_link::{StaleLink, stale_link};
-
-#[allow(deprecated, reason = "keeps the paths of earlier releases")]
-#[doc(hidden)]
-pub use crate::compat::Wishes;
-#[allow(deprecated, reason = "keeps the paths of earlier releases")]
-pub use crate::compat::plan::{forecast, forecast_with_catalogs, next_repair, plan};

@@ -11,7 +11,6 @@ use crate::kinds::{
     address, authkey, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, remove,
     rename, rescue, restore_config, restore_guests, reunite, trust,
 };
-use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Field, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, Drift};
@@ -72,12 +71,7 @@ pub(super) fn next_change(situation: Situation<'_>) -> Choice {
 /// Like [`next_change`]. A member that was reinstalled first has its new identity approved.
 pub(super) fn next_with_identity_check(situation: Situation<'_>) -> Choice {
     let Some(mut next) = next_change(situation)? else { return Ok(None) };
-    // An agent from before the health checks cannot accept a new identity.
-    let can_confirm =
-        situation.symptoms.is_some() || situation.health.values().any(|it| it.checks_itself);
-    if can_confirm {
-        join::reinstall::confirm_identity(&mut next.plan, situation.desired, situation.observed);
-    }
+    join::reinstall::confirm_identity(&mut next.plan, situation.desired, situation.observed);
     Ok(Some(next))
 }
 
@@ -281,5 +275,5 @@ fn refuse_paused(observed: &ObservedCluster, plan: &Plan<Proposed>) -> Result<()
     let Some((host, _)) = paused.find(|(host, _)| plan.concerns(host)) else { return Ok(()) };
     let cure = Field::of_host(host, "paused").set(false);
     let message = format!("{host} is paused and cannot take part in the change; {STEP}");
-    Err(Obstacle::new(Blocker::HostPaused, message).cured_by([cure]))
+    Err(Obstacle::new(Cause::HostPaused, message).cured_by([cure]))
 }

@@ -14,7 +14,7 @@ use crate::kinds::reload::{links, logging, obsolete_keys, totem, unset, votes};
 use crate::kinds::restart::{full_restart, rolling_restart};
 use crate::kinds::{authkey, datacenter, join, qdevice, remove};
 use crate::pve::datacenter::Traffic;
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Field, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
@@ -123,7 +123,7 @@ pub(super) fn transport_first<'a>(
     if let Some(at) = pending.iter().position(moves) {
         if let Some(why) = transport::absent(baseline) {
             let message = format!("{why}; fix that by hand before the transport can change");
-            return Obstacle::stop(Blocker::OldTransport, message);
+            return Obstacle::stop(Cause::OldTransport, message);
         }
         pending[..=at].rotate_right(1);
         return Ok(pending);

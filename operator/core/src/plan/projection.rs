@@ -71,10 +71,8 @@ fn edit_hosts(observed: &mut ObservedCluster, setup: &mut HostSetup, stages: &[S
     for (host, action) in
         stages.iter().flat_map(Stage::host_actions).filter(|(_, it)| !it.only_checks)
     {
-        let Some((view, settings)) = observed.hosts.get_mut(host).zip(setup.settings.get_mut(host))
-        else {
-            continue;
-        };
+        let Some(view) = observed.hosts.get_mut(host) else { continue };
+        let Some(settings) = &mut view.settings else { continue };
         if let HostEdit::UseAddress { node, from, .. } = &action.edit {
             settings.known_names.retain(|(name, ip)| name != node.as_str() || !from.contains(ip));
         }

@@ -19,21 +19,13 @@ use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 
-/// The next change and the report on it.
+/// The planner's result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Planned {
+pub struct Proposal {
     /// The outcome, described for the administrator.
     pub report: Report,
     /// The next change. Only set with [`State::Proposing`].
     pub plan: Option<Plan<Proposed>>,
-}
-
-/// The planner's result.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Proposal {
-    /// The next change and the report on it.
-    pub planned: Planned,
     /// Why there is no change. Only set with [`State::Blocked`].
     pub obstacle: Option<Obstacle>,
     /// The warnings and notes that end [`Report::waiting_for`].
@@ -41,20 +33,19 @@ pub struct Proposal {
 }
 
 /// Plans the next change of a cluster.
-#[must_use]
 pub fn propose(situation: Situation<'_>) -> Proposal {
     let target = situation.target();
     let next = next(situation.with_spec(&target));
     let next = next.and_then(|next| reachable(next, situation, &target));
     let next = rehearsal::review(next, situation);
     let obstacle = next.as_ref().err().cloned();
-    let mut planned = report_next(next, &target, situation.observed);
-    let remarks = remarks(&planned, situation.with_spec(&target));
-    planned.report.waiting_for.extend(remarks.iter().map(|remark| remark.text.clone()));
-    Proposal { planned, obstacle, remarks }
+    let (mut report, plan) = report_next(next, &target, situation.observed);
+    let remarks = remarks(&report, situation.with_spec(&target));
+    report.waiting_for.extend(remarks.iter().map(|remark| remark.text.clone()));
+    Proposal { report, plan, obstacle, remarks }
 }
 
-fn remarks(Planned { report, .. }: &Planned, situation: Situation<'_>) -> Vec<Remark> {
+fn remarks(report: &Report, situation: Situation<'_>) -> Vec<Remark> {
     let Situation { desired, observed, setup, .. } = situation;
     let mut first = Vec::new();
     first.extend(baseline::remarks(situation));
@@ -93,9 +84,9 @@ fn report_next(
     next: Result<Option<Next>, Obstacle>,
     desired: &DesiredCluster,
     observed: &ObservedCluster,
-) -> Planned {
+) -> (Report, Option<Plan<Proposed>>) {
     match next {
-        Err(obstacle) => Planned { report: (&obstacle).into(), plan: None },
+        Err(obstacle) => ((&obstacle).into(), None),
         Ok(None) => {
             let name = &desired.name;
             let present =
@@ -105,22 +96,19 @@ fn report_next(
             } else {
                 format!("{name} matches the spec on {}", host_list(present))
             };
-            Planned {
-                report: Report { sentence, state: State::Settled, waiting_for: vec![] },
-                plan: None,
-            }
+            (Report { sentence, state: State::Settled, waiting_for: vec![] }, None)
         }
         Ok(Some(next)) if next.is_only_reported(desired) => {
             let sentence =
                 format!("drift is only reported; the correction would be: {}", next.plan.summary);
             let waiting_for =
                 vec!["`rollout.drift` to be Correct, or the edit to be reverted".to_owned()];
-            Planned { report: Report { sentence, state: State::Reported, waiting_for }, plan: None }
+            (Report { sentence, state: State::Reported, waiting_for }, None)
         }
         Ok(Some(Next { plan, later, .. })) if desired.rollout.paused => {
             let sentence = format!("the rollout is paused; next change: {}", plan.summary);
             let waiting_for = [vec!["`rollout.paused` to end".to_owned()], later].concat();
-            Planned { report: Report { sentence, state: State::Waiting, waiting_for }, plan: None }
+            (Report { sentence, state: State::Waiting, waiting_for }, None)
         }
         Ok(Some(Next { plan, later, .. })) => {
             let sentence = match plan.stages.len() {
@@ -128,7 +116,7 @@ fn report_next(
                 several => format!("{}, in {several} stages", plan.summary),
             };
             let report = Report { sentence, state: State::Proposing, waiting_for: later };
-            Planned { report, plan: Some(plan) }
+            (report, Some(plan))
         }
     }
 }

@@ -6,7 +6,7 @@ use super::next::Next;
 use super::pending::Motive;
 use crate::ids::HostName;
 use crate::kinds::common::plan::host_stage::edits_not_allowed;
-use crate::reason::compat::around_gateway_edit;
+use crate::reason::phrases::around_gateway_edit;
 use crate::reason::{Cause, Field, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::problem::listed;
@@ -52,16 +52,15 @@ pub(super) fn review(planned: Planned, situation: Situation<'_>) -> Planned {
 
 /// The hosts that have to edit their files, and do not allow that.
 fn locked_hosts(
-    Situation { desired, observed, setup, .. }: Situation<'_>,
+    Situation { desired, observed, .. }: Situation<'_>,
     intent: &Intent,
 ) -> Option<Obstacle> {
     let names =
         intent.moves.iter().map(|it| &it.node).chain(intent.renames.iter().map(|it| &it.from));
     let names: BTreeSet<&str> = names.map(crate::ids::NodeName::as_str).collect();
     let is_locked = |host: &&HostName| {
-        let edits =
-            observed.hosts.get(*host).is_some_and(|view| names.contains(view.hostname.as_str()));
-        edits && !setup.settings.contains_key(*host)
+        let view = observed.hosts.get(*host);
+        view.is_some_and(|view| names.contains(view.hostname.as_str()) && view.settings.is_none())
     };
     let hosts: Vec<_> = desired.nodes.iter().map(|node| &node.host).filter(is_locked).collect();
     (!hosts.is_empty()).then(|| edits_not_allowed(&hosts))

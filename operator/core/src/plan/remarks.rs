@@ -9,7 +9,6 @@ use crate::situation::Situation;
 use crate::situation::observed::ObservedCluster;
 
 /// The remarks on the next change, which has these stages.
-#[must_use]
 pub fn remarks_on(stages: &[Stage], situation: Situation<'_>) -> Vec<Remark> {
     starting_from(situation.observed, stages, situation)
 }
@@ -18,7 +17,6 @@ pub fn remarks_on(stages: &[Stage], situation: Situation<'_>) -> Vec<Remark> {
 ///
 /// They depend on the changes before. For example, a storage may be restricted to some nodes, and a
 /// host may be renamed before it joins.
-#[must_use]
 pub fn later_remarks(
     present: Situation<'_>,
     stages: &[Stage],

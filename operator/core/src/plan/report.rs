@@ -1,13 +1,10 @@
 //! The planner's report: a message for the administrator, and the reason if there is no plan.
 
-use serde::{Deserialize, Serialize};
-
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 
 /// The outcome of planning. The planner always returns one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
     /// A message for the administrator that names the affected hosts.
     pub sentence: String,
@@ -18,7 +15,7 @@ pub struct Report {
 }
 
 /// The kind of outcome.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {
     /// The cluster matches the spec.
     Settled,
@@ -29,12 +26,12 @@ pub enum State {
     /// There would be a plan that reverts drift, but `rollout.drift` is `Report`.
     Reported,
     /// There is no plan, for this reason.
-    Blocked(Blocker),
+    Blocked(Cause),
 }
 
 impl From<&Obstacle> for Report {
     fn from(Obstacle { cause, message, .. }: &Obstacle) -> Self {
-        let state = State::Blocked(cause.blocker());
+        let state = State::Blocked(*cause);
         Self { sentence: message.clone(), state, waiting_for: Vec::new() }
     }
 }

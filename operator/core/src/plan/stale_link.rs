@@ -14,7 +14,6 @@ use crate::situation::observed::HostView;
 
 /// Such a link, and the networks to which it may have moved.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StaleLink {
     /// The link.
     pub link: LinkNumber,
@@ -26,7 +25,6 @@ pub struct StaleLink {
 
 impl StaleLink {
     /// The candidate that the administrator has named, or else the evident one.
-    #[must_use]
     pub fn new_network(&self, named: &[IpNet]) -> Option<IpNet> {
         named.iter().copied().find(|network| self.candidates.contains(network)).or(self.evident)
     }
@@ -39,7 +37,6 @@ struct RunningNodes<'a> {
 }
 
 /// Returns the first such link for which all running nodes share a network that fits.
-#[must_use]
 pub fn stale_link(situation: Situation<'_>) -> Option<StaleLink> {
     let Situation { desired, observed, .. } = situation;
     let nodes =
@@ -80,7 +77,7 @@ impl RunningNodes<'_> {
 
     /// The report of a node's agent that its address on a link is missing.
     fn finding(&self, node: &DesiredNode, link: LinkNumber) -> Option<&Problem> {
-        let health = self.situation.health.get(&node.host)?;
+        let health = &self.situation.observed.hosts.get(&node.host)?.health;
         health.findings.iter().find(|problem| problem.is_missing_address(link))
     }
 
@@ -128,16 +125,14 @@ fn subnet(
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
 
     use super::*;
-    use crate::health::{Code, HostHealth, Subject};
-    use crate::plan::tests::world::{World, host, link};
+    use crate::health::{Code, Subject};
+    use crate::plan::tests::world::{World, link};
 
     /// These nodes have left 10.0.0.0/24 for 10.6.0.0/24. All nodes also have an address in 10.1.0.0/24.
     fn found(moved: &[u32], knows_successor: bool) -> Option<StaleLink> {
         let mut world = World::running(3, &[0]);
-        let mut health = BTreeMap::new();
         for number in 1..=3 {
             let address = |network| format!("10.{network}.0.{number}/24").parse().unwrap();
             let has_moved = moved.contains(&number);
@@ -147,9 +142,9 @@ mod tests {
             let subject = Subject { link: Some(link(0)), component, ..Subject::default() };
             let findings =
                 Vec::from_iter(has_moved.then(|| Problem::new(Code::AddressMissing, subject, "")));
-            health.insert(host(number), HostHealth { findings, ..HostHealth::default() });
+            world.host(number).health.findings = findings;
         }
-        stale_link(Situation { health: &health, ..world.situation() })
+        stale_link(world.situation())
     }
 
     #[test]

@@ -75,13 +75,11 @@ impl Phase {
     }
 
     /// Whether this phase is final.
-    #[must_use]
     pub const fn is_outcome(&self) -> bool {
         self.vote().is_outcome()
     }
 
     /// Returns the reason, or an empty string if the phase has none.
-    #[must_use]
     pub fn sentence(&self) -> &str {
         match self {
             Self::GaveUp { sentence }
@@ -178,7 +176,6 @@ pub struct Message {
 
 impl Message {
     /// Creates a message that carries only a phase.
-    #[must_use]
     pub const fn bare(attempt: Attempt, from: NodeId, phase: Phase) -> Self {
         let writable = false;
         let over_parent = false;
@@ -187,7 +184,6 @@ impl Message {
 
     /// Whether the sender may be in a stage that other hosts never saw: it has given up waiting for
     /// them to prepare, or it is joining and has heard from no member.
-    #[must_use]
     pub const fn may_be_alone(&self) -> bool {
         match self.phase {
             Phase::GaveUp { .. } => true,

@@ -166,7 +166,3 @@ pub use message::{Attempt, AuthkeyState, Key, Keys, Message, Phase, Record};
 pub use outcome::{Report, deciding_votes, relayed_rollback};
 pub use setup::{Setup, WhichConfig};
 pub use vote::Vote;
-
-#[allow(deprecated, reason = "keeps the paths of the first release")]
-#[doc(hidden)]
-pub use crate::compat::{InForce, KeyWord};

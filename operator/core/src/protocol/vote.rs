@@ -5,7 +5,6 @@
 
 /// A host's [`Phase`](super::Phase) without its details.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[allow(missing_docs, reason = "each variant is the phase of the same name")]
 pub enum Vote {
     Prepared,
     GaveUp,

@@ -15,7 +15,6 @@ pub struct Edited {
 }
 
 /// Removes the ACLs of these guests and their pool memberships.
-#[must_use]
 pub fn without_guests(user_cfg: &[u8], guests: &BTreeSet<u32>) -> Edited {
     let mut edited = Edited::default();
     for line in user_cfg.split_inclusive(|byte| *byte == b'\n') {

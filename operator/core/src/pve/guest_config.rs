@@ -38,14 +38,12 @@ impl fmt::Debug for GuestConfig {
 
 impl GuestConfig {
     /// Any bytes are accepted, because a damaged file still belongs to a guest.
-    #[must_use]
     pub fn new(bytes: &[u8]) -> Self {
         Self(String::from_utf8_lossy(bytes).into_owned())
     }
 
     /// The task that has locked the guest, such as `backup`. A version with a lock is an intermediate
     /// state of that task.
-    #[must_use]
     pub fn lock(&self) -> Option<&str> {
         self.value("lock")
     }
@@ -61,7 +59,6 @@ impl GuestConfig {
 
     /// The guest's own keys, without any that may name a disk, and without the start at boot. Disks
     /// are named by the guest's ID, so they cannot follow it to another one. Nor can its uid.
-    #[must_use]
     pub fn without_disks(&self) -> String {
         let mut text = String::new();
         for line in self.own_lines() {
@@ -82,7 +79,6 @@ impl GuestConfig {
 
     /// Gives an earlier file the uid of this version, and keeps its other bytes. A file without one would
     /// get a new uid, and Proxmox VE would then take the guest's backups for those of another guest.
-    #[must_use]
     pub fn pass_identity_to(&self, file: &[u8]) -> Vec<u8> {
         let earlier = Self::new(file);
         let Some(meta) = self.value("meta").filter(|_| self.uid().is_some()) else {
@@ -105,14 +101,11 @@ impl GuestConfig {
     }
 
     /// The text as it is when the task that has locked the guest changes nothing.
-    #[must_use]
     pub fn unlocked(&self) -> String {
         self.0.split_inclusive('\n').filter(|line| key_of(line) != "lock").collect()
     }
 
     /// The whole text.
-    #[doc(hidden)]
-    #[must_use]
     pub fn text(&self) -> &str {
         &self.0
     }

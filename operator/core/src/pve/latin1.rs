@@ -2,7 +2,6 @@
 //! have any encoding. A file that is edited in this form keeps every byte.
 
 /// Any bytes are valid.
-#[must_use]
 pub fn decode(bytes: &[u8]) -> String {
     // These two are spaces in Latin-1. They also end characters of UTF-8, which `trim` would then cut.
     let character = |byte| match byte {
@@ -14,7 +13,6 @@ pub fn decode(bytes: &[u8]) -> String {
 }
 
 /// The reverse of [`decode`]. A character that no byte stands for becomes a question mark.
-#[must_use]
 pub fn encode(text: &str) -> Vec<u8> {
     let byte = |character| match character {
         '\u{185}' => 0x85,

@@ -55,7 +55,6 @@ impl SettingKind {
     ];
 
     /// The file that contains such settings, relative to /etc/pve.
-    #[must_use]
     pub const fn file(self) -> &'static str {
         match self {
             Self::SdnZone | Self::SdnExitNode => "sdn/zones.cfg",
@@ -95,7 +94,6 @@ impl SettingKind {
 impl NodeSetting {
     /// Whether the setting prevents its node from leaving. A node that `separates` keeps its
     /// guests, and they still need their zones and mappings.
-    #[must_use]
     pub const fn blocks_removal(&self, separates: bool) -> bool {
         match self.kind {
             SettingKind::SdnZone
@@ -129,7 +127,6 @@ impl fmt::Display for NodeSetting {
 }
 
 /// The settings of one type that name a node. `contents` is the file with such settings.
-#[must_use]
 pub fn settings_of(kind: SettingKind, contents: &str, node: &str) -> BTreeSet<NodeSetting> {
     let names = match kind {
         SettingKind::CronBackupJob => cron_jobs(contents, node),

@@ -28,7 +28,6 @@ pub fn sources(node: &str) -> impl Iterator<Item = String> {
 ///
 /// An empty /etc/pve has only the user `root@pam`. A second factor is valid in the cluster too, so it
 /// cannot stay on the host, and that login is disabled instead.
-#[must_use]
 pub fn for_empty_host(cluster: &Files, node: &str) -> Files {
     let mut kept = cluster.clone();
     kept.retain(|path, _| firewall_files(node).contains(path));

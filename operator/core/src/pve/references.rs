@@ -52,7 +52,6 @@ impl ReferenceKind {
     ];
 
     /// The file that contains such entries, relative to /etc/pve.
-    #[must_use]
     pub const fn file(self) -> &'static str {
         match self {
             Self::ReplicationJob => "replication.cfg",
@@ -86,7 +85,6 @@ impl ReferenceKind {
     }
 
     /// The plural noun for messages.
-    #[must_use]
     pub const fn plural(self) -> &'static str {
         match self {
             Self::ReplicationJob => "replication jobs",
@@ -101,7 +99,6 @@ impl ReferenceKind {
 }
 
 /// Returns the sections of a file that name a node.
-#[must_use]
 pub fn references(kind: ReferenceKind, text: &str, node: &str) -> BTreeSet<Reference> {
     let mut found: BTreeMap<&str, bool> = BTreeMap::new();
     for (section, line) in values(kind, text).filter(|(_, line)| line.names(node)) {
@@ -166,7 +163,6 @@ pub fn remove_node(
 }
 
 /// Gives a node another name in every entry, and keeps every other byte.
-#[must_use]
 pub fn rename_node(kind: ReferenceKind, text: &str, from: &str, to: &str) -> String {
     let mut edited = String::with_capacity(text.len());
     let mut rest = 0;

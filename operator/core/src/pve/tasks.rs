@@ -38,7 +38,6 @@ pub struct LongTask {
 
 impl LongTask {
     /// The long ones among the tasks with these types, each type once.
-    #[must_use]
     pub fn among(running: &[String]) -> Vec<Self> {
         let found = LONG_TASKS.into_iter().filter(|(kind, _)| running.iter().any(|it| it == kind));
         found.map(|(kind, name)| Self { kind, name }).collect()

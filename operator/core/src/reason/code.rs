@@ -17,7 +17,6 @@ pub enum Severity {
 
 /// The part of a cluster that a problem breaks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Effect {
     /// A node is not in the membership.
     Absence,
@@ -39,7 +38,6 @@ macro_rules! codes {
         /// The kind of a problem. Its name appears in the API, so it can never change. Problems of
         /// one severity are listed in this order.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        #[non_exhaustive]
         pub enum Code {
             $(#[doc = $means] $name $(= $number)?,)+
             /// A newer agent has reported a problem that this version does not know.
@@ -52,7 +50,6 @@ macro_rules! codes {
             pub const ALL: &[Self] = &[$(Self::$name),+];
 
             /// The help text.
-            #[must_use]
             pub const fn page(self) -> &'static Page {
                 const ACT: &str = "`kubectl pvecm status CLUSTER` shows the values and the next step.";
                 match self {
@@ -69,7 +66,6 @@ macro_rules! codes {
             }
 
             /// The severity in a cluster that has quorum.
-            #[must_use]
             pub const fn severity(self) -> Severity {
                 match self {
                     $(Self::$name => Severity::$severity,)+
@@ -78,7 +74,6 @@ macro_rules! codes {
             }
 
             /// What it breaks.
-            #[must_use]
             pub const fn effect(self) -> Effect {
                 match self {
                     $(Self::$name => Effect::$effect,)+
@@ -99,25 +94,21 @@ macro_rules! codes {
 
 impl Code {
     /// The name in the API.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         self.page().reason
     }
 
     /// The code with this name.
-    #[must_use]
     pub fn named(name: &str) -> Self {
         Self::ALL.iter().copied().find(|code| code.name() == name).unwrap_or(Self::Unrecognised)
     }
 
     /// Whether it tells of a reboot in the past, and not of a present state.
-    #[must_use]
     pub const fn is_event(self) -> bool {
         matches!(self, Self::NodeReset | Self::NodeCrashed | Self::ClusterReset)
     }
 
     /// Whether a spec can hide it. A node that does not work stays listed, unless it is declared away.
-    #[must_use]
     pub const fn can_be_accepted(self) -> bool {
         let stops_node = matches!(self.effect(), Effect::Absence | Effect::Files)
             || matches!(self, Self::DuplicateIdentity | Self::PackageBroken);
@@ -126,25 +117,21 @@ impl Code {
     }
 
     /// Whether it is a failed trial between two nodes, which no other check explains.
-    #[must_use]
     pub const fn is_trial(self) -> bool {
         matches!(self, Self::PortUnreachable | Self::LoginFails | Self::ProxyFails)
     }
 
     /// Whether it tells of a protection that was switched off for some work, and may be forgotten.
-    #[must_use]
     pub const fn is_suspended_protection(self) -> bool {
         matches!(self, Self::HaStopped | Self::NodeInHaMaintenance | Self::GuestsHeld)
     }
 
     /// Whether it names a setting that has left the spec and is still active.
-    #[must_use]
     pub const fn is_leftover(self) -> bool {
         matches!(self, Self::SettingLeftover | Self::InsecureLeftover)
     }
 
     /// Whether finding it takes the reports of several agents, which only the operator has.
-    #[must_use]
     pub const fn needs_operator(self) -> bool {
         matches!(
             self,

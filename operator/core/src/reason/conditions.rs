@@ -1,14 +1,9 @@
-//! The [`Reason`] enum, and the help texts of the reasons that are neither blockers nor guards.
+//! The [`Reason`] enum, and the help texts of the reasons that are no [`Cause`].
 
 use std::fmt;
 
-use super::blocker::Blocker;
+use super::cause::Cause;
 use super::page::Page;
-use super::refusal::Refusal;
-
-/// The reason of a [`Refusal`], without its details.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct GuardReason(&'static Page);
 
 /// Defines the variants and their help texts from one table, so that every reason has a text.
 macro_rules! reasons {
@@ -17,23 +12,19 @@ macro_rules! reasons {
         /// the API, so it can never change.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Reason {
-            /// The planner cannot plan.
-            Blocker(Blocker),
-            /// A safety check refuses the plan.
-            Guard(GuardReason),
+            /// A change cannot start.
+            Cause(Cause),
             $(#[doc = $means] $name,)+
         }
 
         impl Reason {
-            /// The help texts of all reasons except blockers and guards. Their `prevents` is empty.
+            /// The help texts of the reasons that are no cause. Their `prevents` is empty.
             pub const PAGES: &'static [Page] = &[$(*Self::$name.page()),+];
 
             /// The help text.
-            #[must_use]
             pub const fn page(self) -> &'static Page {
                 match self {
-                    Self::Blocker(blocker) => blocker.page(),
-                    Self::Guard(GuardReason(page)) => page,
+                    Self::Cause(cause) => cause.page(),
                     $(Self::$name => {
                         &Page { reason: stringify!($name), means: $means, prevents: "", act: $act }
                     })+
@@ -45,21 +36,14 @@ macro_rules! reasons {
 
 impl Reason {
     /// The reason as it appears in a condition.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         self.page().reason
     }
 }
 
-impl From<Blocker> for Reason {
-    fn from(blocker: Blocker) -> Self {
-        Self::Blocker(blocker)
-    }
-}
-
-impl From<&Refusal> for Reason {
-    fn from(refusal: &Refusal) -> Self {
-        Self::Guard(GuardReason(refusal.page()))
+impl From<Cause> for Reason {
+    fn from(cause: Cause) -> Self {
+        Self::Cause(cause)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The edits of a spec, and the released view of a step.
+//! The edits of a spec, and the form of a step in the JSON output.
 
 use std::fmt;
 
@@ -10,7 +10,6 @@ use crate::pve::ha::DisarmObstacle;
 /// An edit or a command among an obstacle's steps. Its `Display` is the wording of the conditions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "camelCase")]
-#[non_exhaustive]
 pub enum Cure {
     /// Give a field a value.
     Set {
@@ -43,7 +42,6 @@ pub enum Cure {
 
 /// A field of the PveCluster or of a PveHost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Field {
     /// Its path, such as `spec.nodes[n1].votes`.
     #[serde(rename = "field")]
@@ -55,7 +53,6 @@ pub struct Field {
 
 impl Field {
     /// A field below `spec` of the PveCluster.
-    #[doc(hidden)]
     pub fn of_cluster(path: impl fmt::Display) -> Self {
         Self { path: format!("spec.{path}"), host: None }
     }

@@ -6,7 +6,6 @@ use super::step::{Means, Step};
 
 /// What keeps a change from being planned or from starting.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Obstacle {
     /// The reason for the conditions.
     pub cause: Cause,
@@ -21,8 +20,8 @@ pub struct Obstacle {
 
 impl Obstacle {
     /// An obstacle without a cure.
-    pub fn new(cause: impl Into<Cause>, message: impl Into<String>) -> Self {
-        Self::of_steps(cause.into(), vec![Step::new(message, Means::Manual)])
+    pub fn new(cause: Cause, message: impl Into<String>) -> Self {
+        Self::of_steps(cause, vec![Step::new(message, Means::Manual)])
     }
 
     fn of_steps(cause: Cause, steps: Vec<Step>) -> Self {
@@ -31,7 +30,7 @@ impl Obstacle {
     }
 
     /// Returns an obstacle without a cure as an error.
-    pub(crate) fn stop<T>(cause: impl Into<Cause>, message: impl Into<String>) -> Result<T, Self> {
+    pub(crate) fn stop<T>(cause: Cause, message: impl Into<String>) -> Result<T, Self> {
         Err(Self::new(cause, message))
     }
 

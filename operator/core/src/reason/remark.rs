@@ -2,7 +2,6 @@
 
 /// One fact about a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Remark {
     /// How much it matters.
     pub kind: RemarkKind,
@@ -12,7 +11,6 @@ pub struct Remark {
 
 /// How much a remark matters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum RemarkKind {
     /// Something is gone after the change.
     Loss,
@@ -26,7 +24,6 @@ pub enum RemarkKind {
 
 impl Remark {
     /// Whether something is gone after the change.
-    #[must_use]
     pub const fn is_loss(&self) -> bool {
         matches!(self.kind, RemarkKind::Loss | RemarkKind::LostSetting)
     }

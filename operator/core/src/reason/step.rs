@@ -12,7 +12,6 @@ pub const STEP: char = '\u{fffc}';
 
 /// One step of an advice. A list of steps prints as one sentence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Step {
     /// What has to hold before this step and those after it.
     pub preconditions: Vec<Precondition>,
@@ -25,7 +24,6 @@ pub struct Step {
 /// How a step is taken.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub enum Means {
     /// An edit of a spec.
     Edit(Cure),
@@ -45,7 +43,6 @@ pub enum Means {
 
 /// A state without which a step would fail or do harm.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Precondition {
     /// The cluster has quorum.
     Quorum,
@@ -89,13 +86,11 @@ impl Step {
     }
 
     /// The wording of these steps in a status.
-    #[must_use]
     pub fn sentence(steps: &[Self]) -> String {
         steps.iter().map(Self::to_string).collect()
     }
 
-    /// The step as the released type. `None` for a manual step.
-    #[must_use]
+    /// The step as an entry of `cures` in the JSON output. `None` for a manual step.
     pub fn cure(&self) -> Option<Cure> {
         let (command, nodes) = match &self.means {
             Means::Edit(edit) => return Some(edit.clone()),
@@ -114,7 +109,6 @@ impl Means {
     }
 
     /// Whether it is our command with this first word.
-    #[must_use]
     pub fn is_command(&self, name: &str) -> bool {
         matches!(self, Self::Command(words) if words.first().is_some_and(|first| first == name))
     }
@@ -122,7 +116,6 @@ impl Means {
 
 impl Precondition {
     /// Its name in a status.
-    #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Quorum => "Quorum",

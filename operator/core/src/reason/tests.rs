@@ -1,10 +1,12 @@
+use std::collections::BTreeSet;
+
+use super::refusal::Refusal;
 use super::*;
-use crate::guard::Refusal;
-use crate::plan::Blocker;
+use crate::ids::HostName;
 
 #[test]
 fn every_help_text_has_a_meaning_an_outage_and_a_next_step() {
-    for page in Blocker::PAGES.iter().chain(Cause::PAGES).chain(Refusal::PAGES) {
+    for page in Cause::all().map(Cause::page) {
         for text in [page.means, page.prevents, page.act] {
             assert!(text.ends_with('.') && text.len() > 20, "{}: `{text}`", page.reason);
         }
@@ -12,33 +14,32 @@ fn every_help_text_has_a_meaning_an_outage_and_a_next_step() {
 }
 
 #[test]
-fn the_message_selects_the_help_text_of_a_shared_reason() {
-    let found = |sentence| Page::of("NotQuorate", sentence).unwrap();
-    assert!(Blocker::PAGES.contains(found("n2 is not quorate")));
-    let refusal = Refusal::NotQuorate { stage: 1, present: 1, expected: 2 };
-    assert!(Refusal::PAGES.contains(found(&refusal.sentence())));
-    assert_eq!(Page::of("Nonsense", ""), None);
+fn each_reason_has_one_row() {
+    let mut seen = BTreeSet::new();
+    for page in Cause::all().map(Cause::page).chain(Reason::PAGES) {
+        assert!(seen.insert(page.reason), "{} has two rows", page.reason);
+    }
+    assert!(Cause::all().all(|cause| Cause::named(cause.reason()) == Some(cause)));
+    assert_eq!(Cause::named("Nonsense"), None);
 }
 
 #[test]
-fn every_kind_of_reason_has_its_name_and_its_help_text() {
-    let refusal = Refusal::NotQuorate { stage: 1, present: 1, expected: 2 };
-    for (reason, name, pages) in [
-        (Reason::LinkFaults, "LinkFaults", Reason::PAGES),
-        (Reason::Blocker(Blocker::NotQuorate), "NotQuorate", Blocker::PAGES),
-        (Reason::from(&refusal), "NotQuorate", Refusal::PAGES),
-    ] {
-        assert_eq!(reason.as_str(), name);
-        assert!(pages.contains(reason.page()), "{reason:?}");
+fn a_cause_has_one_class_whoever_raises_it() {
+    let host: HostName = "n2".parse().unwrap();
+    let of_stage = Refusal::NotQuorate { stage: 1, present: 1, expected: 2 };
+    let of_host =
+        Cause::ROWS.iter().map(|cause| (*cause, Refusal::of_host(*cause, &host, "waits")));
+    for (cause, refusal) in of_host.chain([(Cause::NotQuorate, of_stage)]) {
+        let of_guard = Obstacle::from(&refusal).cause;
+        assert_eq!((of_guard.reason(), of_guard.class()), (cause.reason(), cause.class()));
     }
+    assert_eq!(Refusal::of_host(Cause::NameInUse, &host, "waits").cause().class(), Class::Lasting);
 }
 
 #[test]
-fn a_cause_has_its_own_name_and_is_never_hidden_as_a_symptom() {
-    for page in Cause::PAGES {
-        assert_eq!(Page::of(page.reason, ""), Some(page));
-        assert!(Reason::PAGES.iter().all(|other| other.reason != page.reason), "{}", page.reason);
-        assert!(!repeats_a_problem(page.reason), "{}", page.reason);
+fn a_cause_that_asks_for_a_decision_is_not_hidden_as_a_symptom() {
+    for cause in [Cause::ConfigChoiceNeeded, Cause::MergeLosesGuests, Cause::QuorumNeedsQdevice] {
+        assert!(!repeats_a_problem(cause.reason()), "{cause}");
     }
-    assert!(repeats_a_problem(Blocker::HostsDisagree.reason()));
+    assert!(repeats_a_problem(Cause::HostsDisagree.reason()));
 }

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 /// An event, or a remark on the events. It prints as one line of a problem's evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct TimelineEntry {
     /// The node's local time of an event.
     pub time: Option<String>,
@@ -16,13 +15,11 @@ pub struct TimelineEntry {
 
 impl TimelineEntry {
     /// Something that has happened at this time.
-    #[must_use]
     pub fn event(time: impl Into<String>, text: impl Into<String>) -> Self {
         Self { time: Some(time.into()), text: text.into() }
     }
 
     /// A sentence without a time.
-    #[must_use]
     pub fn remark(text: impl Into<String>) -> Self {
         Self { time: None, text: text.into() }
     }

@@ -14,7 +14,6 @@ use super::records::OpenChange;
 use super::staleness::{gone, lacks_disarming, needs_recovery, outdated};
 use super::wait::{CertificateWait, StageWait, Unready};
 use crate::change::{Action, Risk, Stage};
-use crate::health::HostHealth;
 use crate::ids::{Digest, HostName};
 use crate::kinds::definition::ArmedHa;
 use crate::kinds::list::definition;
@@ -25,8 +24,6 @@ use crate::situation::observed::{Claim, HostView};
 pub(super) struct AdvanceContext<'a> {
     /// The observed hosts.
     pub hosts: &'a BTreeMap<HostName, HostView>,
-    /// What their agents have found.
-    pub health: &'a BTreeMap<HostName, HostHealth>,
     /// The spec's generation, or `None` if the PveCluster was deleted.
     pub generation: Option<i64>,
     /// Nothing new may start.
@@ -166,7 +163,7 @@ fn step(change: &OpenChange, context: AdvanceContext<'_>, parent: Option<Digest>
         .find_map(|host| unready(host, stage, context.hosts.get(host), parent))
         .or_else(|| may_reset(change, stage, context.hosts))
         .or_else(|| mixed_versions(stage, context.hosts).filter(|_| may_rest))
-        .or_else(|| running_task(change, context.hosts, context.health).filter(|_| may_rest))
+        .or_else(|| running_task(change, context.hosts).filter(|_| may_rest))
         .or_else(|| context.certificates.cloned().map(Unready::Certificates));
     unready.map_or(Next::Release(number), |why| Next::Wait(StageWait::NotReleased(number, why)))
 }

@@ -31,7 +31,6 @@ const RESTART_SECS: &str = "4 to 6 s";
 const OUTAGE_SECS: &str = "7 s";
 
 /// Returns why a plan with this risk needs approval, or `None` if it starts automatically.
-#[must_use]
 pub fn need(risk: Risk, rollout: &Rollout) -> Option<Need> {
     match risk {
         Risk::Recovery | Risk::Dissolution => Some(Need::Always),
@@ -51,7 +50,6 @@ pub fn need(risk: Risk, rollout: &Rollout) -> Option<Need> {
 /// and `NodeRestart` after a manual removal. The administrator may have other plans for a manually
 /// removed host, so its cleanup always needs approval. So does a plan that deletes a key of
 /// corosync.conf which no spec can bring back.
-#[must_use]
 pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
     let mut needs = Vec::new();
     for stage in stages {
@@ -72,7 +70,6 @@ pub fn need_of_stages(stages: &[Stage], rollout: &Rollout) -> Option<Need> {
 /// Requires approval if the spec is older than one that the hosts have already applied. The API
 /// server never lowers a generation, so such a spec was restored from a backup. The change would
 /// unintentionally revert everything that was changed since the backup.
-#[must_use]
 pub fn need_of_past(generation: i64, applied: Option<i64>) -> Option<Need> {
     applied.is_some_and(|applied| generation < applied).then_some(Need::Restored)
 }
@@ -80,7 +77,6 @@ pub fn need_of_past(generation: i64, applied: Option<i64>) -> Option<Need> {
 /// Requires approval if a member that is declared temporarily off (away) will boot with an outdated
 /// corosync.conf. The agent's check at boot normally updates that file first, but it cannot always
 /// reach a peer.
-#[must_use]
 pub fn need_of_away(stages: &[Stage], observed: &ObservedCluster) -> Option<Need> {
     endangers_return(stages, observed).then_some(Need::AwayMember)
 }
@@ -103,7 +99,6 @@ fn need_of_loss(stages: &[Stage], situation: Situation<'_>) -> Option<Need> {
 }
 
 /// Returns why a new plan needs approval, or `None` if it starts automatically.
-#[must_use]
 pub fn need_of_plan(stages: &[Stage], situation: Situation<'_>) -> Option<Need> {
     need_of_away(stages, situation.observed)
         .or_else(|| need_of_stages(stages, &situation.desired.rollout))
@@ -112,7 +107,6 @@ pub fn need_of_plan(stages: &[Stage], situation: Situation<'_>) -> Option<Need> 
 
 /// Returns why a stored change that has not started needs approval, whether or not it has it.
 /// `situation` is `None` if the spec is invalid or deleted. Every change then needs approval.
-#[must_use]
 pub fn need_of_change(
     change: &OpenChange,
     situation: Option<Situation<'_>>,
@@ -163,7 +157,6 @@ pub struct Interruption {
 
 impl Interruption {
     /// Computes the interruption that these stages cause.
-    #[must_use]
     pub fn of(stages: &[Stage]) -> Self {
         let stopping = || stages.iter().filter(|stage| stage.risk > Risk::Live);
         let ends = |action: &Action| {
@@ -294,7 +287,6 @@ pub struct ApprovalRequest {
 
 impl ApprovalRequest {
     /// The request for a change with these stages.
-    #[must_use]
     pub fn new(change: &str, summary: &str, stages: &[Stage], need: Need, command: String) -> Self {
         let change = change.to_owned();
         let summary = summary.to_owned();

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::records::OpenChange;
 use super::wait::Unready;
 use crate::change::{Action, HostAction, HostEdit, Risk, Stage};
-use crate::health::HostHealth;
 use crate::ids::HostName;
 use crate::situation::observed::HostView;
 
@@ -14,7 +13,6 @@ use crate::situation::observed::HostView;
 pub(super) fn running_task(
     change: &OpenChange,
     hosts: &BTreeMap<HostName, HostView>,
-    health: &BTreeMap<HostName, HostHealth>,
 ) -> Option<Unready> {
     // The fault may be what keeps the task from ending.
     if change.stages.iter().any(|stage| stage.repairs() || stage.risk == Risk::Recovery) {
@@ -28,8 +26,7 @@ pub(super) fn running_task(
     let stopped: Vec<&HostName> = intact.flat_map(stopped_hosts).collect();
     let stops_member = stopped.iter().any(|host| hosts.get(*host).is_some_and(|it| it.quorate));
     for (host, view) in hosts.iter().filter(|(_, view)| view.connected) {
-        let tasks = health.get(host).into_iter().flat_map(|health| &health.long_tasks);
-        for task in tasks {
+        for task in &view.health.long_tasks {
             if stopped.contains(&host) || stops_member && view.quorate && task.needs_other_node() {
                 return Some(Unready::TaskRuns(host.clone(), task.name));
             }

@@ -21,9 +21,9 @@ use crate::guard::{Refusal, prove};
 use crate::kinds::common::plan::baseline::not_enrolled;
 use crate::kinds::remove::cleans_manual_removal;
 use crate::kinds::rescue::host::may_interrupt;
-use crate::plan::{Blocker, Class, Planned, Proposal, State};
-use crate::reason::compat::list_same_losses;
-use crate::reason::{Cause, Means, Obstacle, Page, Remark, STEP, Veto};
+use crate::plan::{Proposal, State};
+use crate::reason::phrases::list_same_losses;
+use crate::reason::{Cause, Class, Means, Obstacle, Page, Remark, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::HighAvailability;
 use crate::situation::observed::HostView;
@@ -33,11 +33,10 @@ const HISTORY_LIMIT: usize = 20;
 
 /// The result of a reconcile.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct NextStep {
     /// The cluster's state.
     pub status: Status,
-    /// What keeps the next change from starting. Its cause is more exact than [`Status::reason`].
+    /// What keeps the next change from starting.
     pub obstacle: Option<Obstacle>,
     /// The planner's list of prerequisites, later changes and warnings.
     pub pending: Vec<String>,
@@ -70,7 +69,6 @@ impl From<Delay> for NextStep {
 
 impl NextStep {
     /// The reason for the conditions, with its help text.
-    #[must_use]
     pub fn reason(&self) -> &'static Page {
         match &self.obstacle {
             Some(obstacle) => obstacle.cause.page(),
@@ -79,16 +77,14 @@ impl NextStep {
     }
 
     /// Waits until an obstacle has ended by itself, and looks again after a delay.
-    #[must_use]
     pub fn postponed(obstacle: Obstacle, delay: Duration) -> Self {
-        let wait = WaitReason::Blocked(obstacle.cause.blocker(), obstacle.message.clone());
+        let wait = WaitReason::Blocked(obstacle.cause, obstacle.message.clone());
         Self { obstacle: Some(obstacle), requeue: Some(delay), ..Status::Waiting(wait).into() }
     }
 
     /// Waits for an administrator to remove an obstacle.
-    #[must_use]
     pub fn stalled_by(obstacle: Obstacle) -> Self {
-        let reason = StallReason::Blocked(obstacle.cause.blocker(), obstacle.message.clone());
+        let reason = StallReason::Blocked(obstacle.cause, obstacle.message.clone());
         Self { obstacle: Some(obstacle), ..stalled(reason) }
     }
 
@@ -99,7 +95,6 @@ impl NextStep {
 
 impl ManagedCluster {
     /// Decides the next step.
-    #[must_use]
     pub fn decide(&self) -> NextStep {
         let mut decision = match (&self.open, &self.cluster) {
             (Some(change), _) => open_change(self, change),
@@ -133,7 +128,7 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
     if let Some(effect) = preparation(state) {
         return decision.with(effect);
     }
-    let Some(proposed) = &proposal.planned.plan else { return decision };
+    let Some(proposed) = &proposal.plan else { return decision };
     if let Some(held) = held(state, &proposed.summary) {
         return held;
     }
@@ -142,7 +137,7 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
     }
     match prove(proposed.clone(), situation) {
         Ok(proven) => decision.with(Effect::Create(Box::new(proven))),
-        Err(veto) => refused(veto),
+        Err(refusal) => refused(refusal),
     }
 }
 
@@ -185,7 +180,7 @@ fn preparation(state: &ManagedCluster) -> Option<Effect> {
 
 /// Converts the planner's report to the cluster's state.
 fn reported(state: &ManagedCluster, proposal: &Proposal) -> NextStep {
-    let report = &proposal.planned.report;
+    let report = &proposal.report;
     let mut message = report.sentence.clone();
     let mut obstacle = proposal.obstacle.clone();
     // Only here is the namespace known, which the command needs.
@@ -199,15 +194,14 @@ fn reported(state: &ManagedCluster, proposal: &Proposal) -> NextStep {
         State::Proposing => Status::Progressing(Progress::Proposing(message)),
         State::Waiting => Status::Paused(PauseReason::Plan(message)),
         State::Reported => Status::Paused(PauseReason::DriftReported(message)),
-        State::Blocked(blocker @ Blocker::HostNotConnected) if state.awaits_heartbeats => {
-            Status::Waiting(WaitReason::Blocked(blocker, message))
-        }
-        State::Blocked(blocker) => match blocker.class() {
-            Class::Waiting => Status::Waiting(WaitReason::Blocked(blocker, message)),
-            Class::Blocked | Class::Invalid => {
-                Status::Stalled(StallReason::Blocked(blocker, message))
+        State::Blocked(cause) => {
+            let may_be_early = matches!(cause, Cause::HostNotConnected | Cause::HostNotEnrolled);
+            if cause.class() == Class::EndsByItself || may_be_early && state.awaits_heartbeats {
+                Status::Waiting(WaitReason::Blocked(cause, message))
+            } else {
+                Status::Stalled(StallReason::Blocked(cause, message))
             }
-        },
+        }
     };
     NextStep {
         pending: report.waiting_for.clone(),
@@ -227,7 +221,6 @@ fn open_change(state: &ManagedCluster, change: &OpenChange) -> NextStep {
     let missing_certificates = certificates::missing(change, state);
     let context = AdvanceContext {
         hosts: &state.observed.hosts,
-        health: &state.health,
         generation: state.cluster.as_ref().and_then(|cluster| cluster.generation),
         paused: is_paused(state),
         disarms: rollout.is_some_and(|it| it.high_availability == HighAvailability::Disarm),
@@ -269,7 +262,7 @@ fn open_change(state: &ManagedCluster, change: &OpenChange) -> NextStep {
 fn is_settled(state: &ManagedCluster) -> bool {
     state
         .situation()
-        .is_some_and(|situation| state.proposal(situation).planned.report.state == State::Settled)
+        .is_some_and(|situation| state.proposal(situation).report.state == State::Settled)
 }
 
 /// Whether a repair that has not started is no longer the planner's proposal, as after the old link
@@ -277,12 +270,7 @@ fn is_settled(state: &ManagedCluster) -> bool {
 fn is_obsolete_repair(state: &ManagedCluster, change: &OpenChange) -> bool {
     let is_connected = |host| state.observed.hosts.get(host).is_some_and(|view| view.connected);
     let is_proposed = |situation| {
-        state
-            .proposal(situation)
-            .planned
-            .plan
-            .as_ref()
-            .is_some_and(|plan| plan.stages == change.stages)
+        state.proposal(situation).plan.as_ref().is_some_and(|plan| plan.stages == change.stages)
     };
     let is_known = if change.stages.iter().any(Stage::rescues) {
         change.stages.iter().flat_map(Stage::hosts).all(is_connected)
@@ -306,7 +294,7 @@ fn cleans_disconnected_host(state: &ManagedCluster, change: &OpenChange) -> bool
 /// An approval covers the losses that the plan lists, so other losses need a new plan.
 fn outdated_import(state: &ManagedCluster, change: &OpenChange) -> Option<Refusal> {
     let (host, _) = change.stages.iter().find_map(Stage::guest_import)?;
-    let plan = state.proposal(state.situation()?).planned.plan.as_ref()?;
+    let plan = state.proposal(state.situation()?).plan.as_ref()?;
     let is_same = PlanIdentity::of(&plan.stages) == PlanIdentity::of(&change.stages);
     (is_same && !list_same_losses(&plan.stages, &change.stages))
         .then(|| Refusal::ImportUnsafe { host: host.clone(), why: "its losses have changed" })
@@ -318,7 +306,7 @@ fn blocks_rescue(state: &ManagedCluster, change: &OpenChange) -> bool {
     let is_ordinary = change.stages.iter().all(|it| !it.repairs() && it.risk != Risk::Recovery);
     let may_plan = is_ordinary && !is_paused(state) && state.has_failing_links();
     let Some(situation) = state.situation().filter(|_| may_plan) else { return false };
-    let Some(plan) = &state.proposal(situation).planned.plan else { return false };
+    let Some(plan) = &state.proposal(situation).plan else { return false };
     let Some(rescue) = plan.stages.first().filter(|stage| stage.rescues()) else { return false };
     let views = || state.observed.hosts.values();
     let can_end = |stage| {
@@ -337,7 +325,7 @@ fn blocks_repair(state: &ManagedCluster, change: &OpenChange) -> bool {
     let has_problems = state.symptoms.as_ref().is_some_and(|it| !it.problems.is_empty());
     let may_plan = has_problems && !is_paused(state) && !repairs(&change.stages);
     let Some(situation) = state.situation().filter(|_| may_plan) else { return false };
-    let plan = state.proposal(situation).planned.plan.as_ref();
+    let plan = state.proposal(situation).plan.as_ref();
     plan.is_some_and(|plan| repairs(&plan.stages) && prove(plan.clone(), situation).is_ok())
 }
 
@@ -362,15 +350,15 @@ fn ask(state: &ManagedCluster, change: &OpenChange, need: Need) -> NextStep {
 
 /// Returns the decision for a change that cannot advance, with the write that may unblock it.
 fn waiting(state: &ManagedCluster, change: &OpenChange, wait: StageWait) -> NextStep {
-    let (blocker, effect) = match &wait {
-        StageWait::NotReleased(_, Unready::Certificates(missing)) => (missing.blocker(), None),
+    let (cause, effect) = match &wait {
+        StageWait::NotReleased(_, Unready::Certificates(missing)) => (missing.cause(), None),
         _ if is_paused(state) && change.released == 0 => {
             return Status::Paused(PauseReason::Stage(wait)).into();
         }
-        _ => (host_blocker(state, change), unblocking_write(state, change)),
+        _ => (host_cause(state, change), unblocking_write(state, change)),
     };
-    let status = match blocker {
-        Some(blocker) => Status::Stalled(StallReason::Stage(blocker, wait)),
+    let status = match cause {
+        Some(cause) => Status::Stalled(StallReason::Stage(cause, wait)),
         None => Status::Waiting(WaitReason::Stage(wait)),
     };
     NextStep { effect, ..status.into() }
@@ -378,14 +366,14 @@ fn waiting(state: &ManagedCluster, change: &OpenChange, wait: StageWait) -> Next
 
 /// A change is stalled if a host of the current or the next stage is unreachable or paused, because
 /// an administrator has to fix that.
-fn host_blocker(state: &ManagedCluster, change: &OpenChange) -> Option<Blocker> {
+fn host_cause(state: &ManagedCluster, change: &OpenChange) -> Option<Cause> {
     let names = change.unfinished().iter().take(2).flat_map(Stage::hosts);
     let hosts = names.filter_map(|host| state.observed.hosts.get(host));
     let hosts: Vec<&HostView> = hosts.filter(|host| host.absence.is_none()).collect();
     if hosts.iter().any(|host| !host.connected) && !state.awaits_heartbeats {
-        Some(Blocker::HostNotConnected)
+        Some(Cause::HostNotConnected)
     } else {
-        hosts.iter().any(|host| host.paused).then_some(Blocker::HostPaused)
+        hosts.iter().any(|host| host.paused).then_some(Cause::HostPaused)
     }
 }
 
@@ -409,7 +397,7 @@ fn begin(state: &ManagedCluster, change: &OpenChange) -> NextStep {
         // The safety checks only judge this change. The planner also checks the ones that follow
         // it.
         Ok(_) => match state.proposal(situation) {
-            blocked if matches!(blocked.planned.report.state, State::Blocked(_)) => {
+            blocked if matches!(blocked.report.state, State::Blocked(_)) => {
                 // The hosts learn from their claims what to search for.
                 let awaits_search =
                     blocked.obstacle.as_ref().is_some_and(|it| it.cause == Cause::SearchRunning);
@@ -418,15 +406,17 @@ fn begin(state: &ManagedCluster, change: &OpenChange) -> NextStep {
             }
             _reachable => release(change, 1),
         },
-        Err(veto) if veto.refusal.may_pass() && !has_alternative(state, situation) => refused(veto),
-        Err(veto) => finish(Ending::Superseded(SupersededBy::Refused(Box::new(veto.refusal)))),
+        Err(refusal) if refusal.cause().is_temporary() && !has_alternative(state, situation) => {
+            refused(refusal)
+        }
+        Err(refusal) => finish(Ending::Superseded(SupersededBy::Refused(Box::new(refusal)))),
     }
 }
 
 /// Whether the cluster no longer needs a change that the safety checks (guards) refuse: it matches
 /// its spec, or another plan passes them. Waiting would then block that plan forever.
 fn has_alternative(state: &ManagedCluster, situation: Situation<'_>) -> bool {
-    let Planned { report, plan } = &state.proposal(situation).planned;
+    let Proposal { report, plan, .. } = state.proposal(situation);
     match plan {
         Some(proposed) => prove(proposed.clone(), situation).is_ok(),
         None => matches!(report.state, State::Settled | State::Reported),
@@ -446,9 +436,9 @@ fn progressing(progress: Progress, effect: Effect) -> NextStep {
     NextStep::from(Status::Progressing(progress)).with(effect)
 }
 
-fn refused(veto: Veto) -> NextStep {
-    let obstacle = Some(Obstacle::from(&veto));
-    NextStep { obstacle, ..stalled(StallReason::Refused(Box::new(veto.refusal))) }
+fn refused(refusal: Refusal) -> NextStep {
+    let obstacle = Some(Obstacle::from(&refusal));
+    NextStep { obstacle, ..stalled(StallReason::Refused(Box::new(refusal))) }
 }
 
 fn stalled(reason: StallReason) -> NextStep {

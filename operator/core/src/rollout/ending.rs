@@ -24,7 +24,6 @@ pub enum Ending {
 
 impl Ending {
     /// The outcome to record.
-    #[must_use]
     pub const fn outcome(&self) -> Outcome {
         match self {
             Self::Succeeded => Outcome::Succeeded,

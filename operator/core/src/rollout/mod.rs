@@ -42,6 +42,3 @@ pub use records::{
 pub use state::ManagedCluster;
 pub use status::{PauseReason, Progress, StallReason, Status, WaitReason};
 pub use wait::{CertificateWait, HostWait, StagePosition, StageWait, Unready};
-
-#[allow(deprecated, reason = "keeps the paths of earlier releases")]
-pub use crate::compat::rollout::{ClusterState, Decision, PlanCache, decide, witness_registration};

@@ -14,7 +14,7 @@ use super::staleness::{gone, replaced};
 use super::wait::HostWait;
 use crate::change::{ConfText, Stage, StageKind, StageResult};
 use crate::ids::HostName;
-use crate::reason::compat::names_its_host;
+use crate::reason::phrases::names_its_host;
 use crate::situation::observed::HostView;
 
 /// The progress of the current stage across all hosts.

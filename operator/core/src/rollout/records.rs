@@ -174,19 +174,16 @@ pub struct OpenChange {
 
 impl OpenChange {
     /// Whether a host's report refers to this change.
-    #[must_use]
     pub fn is_of(&self, applied: &AppliedStage) -> bool {
         applied.change == self.number && applied.digest == self.digest
     }
 
     /// The last released stage.
-    #[must_use]
     pub fn current_stage(&self) -> Option<&Stage> {
         self.stages.get(self.released_count().checked_sub(1)?)
     }
 
     /// The next stage to release to the hosts.
-    #[must_use]
     pub fn next_stage(&self) -> Option<&Stage> {
         self.stages.get(self.released_count())
     }
@@ -197,7 +194,6 @@ impl OpenChange {
     }
 
     /// The current stage, if there is one, and all later stages.
-    #[must_use]
     pub fn unfinished(&self) -> &[Stage] {
         self.stages.get(self.released_count().saturating_sub(1)..).unwrap_or_default()
     }
@@ -208,7 +204,6 @@ impl OpenChange {
     }
 
     /// One host's result for the current stage.
-    #[must_use]
     pub fn result_on(&self, view: &HostView) -> Option<StageResult> {
         let applied = view.applied.as_ref()?;
         (self.is_of(applied) && applied.stage == self.released).then_some(applied.result)

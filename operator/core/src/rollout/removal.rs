@@ -16,7 +16,6 @@ use crate::situation::removed_nodes::{is_listed, is_off_and_unlisted, was_remove
 impl ManagedCluster {
     /// Whether a removal still needs the `PveHost` of this host, and the access that it gives the
     /// agent.
-    #[must_use]
     pub fn is_removing(&self, host: &HostName) -> bool {
         // A change that has begun continues even if the node is put back into the spec.
         if self.running_change().is_some_and(|change| removes(change, host)) {
@@ -35,12 +34,11 @@ impl ManagedCluster {
     }
 
     /// The removals that have left the cluster's authkey or files on a machine outside of the nodelist.
-    #[must_use]
     pub fn removal_problems(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
         for (host, view) in &self.observed.hosts {
             problems.extend(self.interrupted_removal(host, view));
-            let findings = self.health.get(host).filter(|_| view.connected).map(|it| &it.findings);
+            let findings = view.connected.then_some(&view.health.findings);
             let own =
                 findings.into_iter().flatten().filter(|it| it.code == Code::RemovalUnfinished);
             problems.extend(own.filter(|_| !is_listed(&self.observed, &view.hostname)).cloned());

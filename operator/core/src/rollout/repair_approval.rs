@@ -12,7 +12,6 @@ use crate::situation::{NoSpec, Situation};
 
 impl ManagedCluster {
     /// Whether the open change is a repair, or follows from one.
-    #[must_use]
     pub fn has_open_repair(&self) -> bool {
         let Some(change) = &self.open else { return false };
         let repairs = |stage: &Stage| stage.repairs() || stage.repair_actions().next().is_some();
@@ -69,10 +68,10 @@ fn addresses_by_link(config: &Config) -> BTreeMap<LinkNumber, BTreeMap<NodeId, &
     links
 }
 
-/// A host reports this some seconds before the cluster lists it. For an old agent, only the cluster does.
+/// A host reports this some seconds before the cluster lists it.
 fn lacks_address(situation: Situation<'_, NoSpec>, link: LinkNumber) -> bool {
     let connected = situation.observed.hosts.iter().filter(|(_, view)| view.connected);
-    let reports = connected.filter_map(|(host, _)| situation.health.get(host));
+    let reports = connected.map(|(_, view)| &view.health);
     let listed = situation.symptoms.into_iter().flat_map(|symptoms| &symptoms.problems);
     let mut problems = reports.flat_map(|health| &health.findings).chain(listed);
     problems.any(|problem| problem.is_missing_address(link))

@@ -8,9 +8,9 @@ use super::records::ChangeRecord;
 use super::state::ManagedCluster;
 use super::status::{StallReason, Status, WaitReason};
 use crate::change::{Action, Plan, PlanIdentity, Proposed, Risk, Stage, Tombstone};
-use crate::plan::Blocker;
 use crate::pve::ha::HaState;
-use crate::reason::compat::{has_same_summary, reports_unfit_path};
+use crate::reason::Cause;
+use crate::reason::phrases::reports_unfit_path;
 
 /// How long to wait after the first and the second failure of a spec generation. There is no retry
 /// after the third.
@@ -83,10 +83,7 @@ fn until_success<'a>(
 
 /// Whether an earlier change was an attempt at the proposed one.
 fn is_attempt_at(state: &ManagedCluster, change: &ChangeRecord, proposed: &Plan<Proposed>) -> bool {
-    match state.plan_identities.get(&change.name) {
-        Some(identity) => *identity == PlanIdentity::of(&proposed.stages),
-        None => has_same_summary(&change.summary, proposed),
-    }
+    state.plan_identities.get(&change.name) == Some(&PlanIdentity::of(&proposed.stages))
 }
 
 /// Whether the failures of other changes do not count against the proposed plan.
@@ -127,7 +124,7 @@ fn until_checked_again(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Opt
         .next()
         .filter(|_| is_attempt_at(state, last, proposed))?;
     let message = format!("waiting for the health checks to confirm {}", last.name);
-    wait(WaitReason::Blocked(Blocker::ConfigUnknown, message), CHECKED_WITHIN, state.outcome_age)
+    wait(WaitReason::Blocked(Cause::ConfigUnknown, message), CHECKED_WITHIN, state.outcome_age)
 }
 
 fn wait(reason: WaitReason, total: Duration, elapsed: Duration) -> Option<Delay> {

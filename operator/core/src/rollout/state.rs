@@ -10,11 +10,9 @@ use super::outcome::Outcome;
 use super::records::{ChangeRecord, ClusterRecord, Deletion, HostRecord, OpenChange, Witness};
 use crate::change::{PlanIdentity, Stage, StageResult};
 use crate::conf::UnsetKey;
-use crate::health::HostHealth;
 use crate::ids::{ChangeNumber, HostName};
 use crate::kinds::need::Need;
 use crate::plan::{Proposal, Symptoms, propose};
-use crate::situation::catalog::Catalogs;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::host_setup::HostSetup;
 use crate::situation::observed::ObservedCluster;
@@ -22,7 +20,6 @@ use crate::situation::{NoSpec, Situation};
 
 /// One cluster at one moment: the parts of its [`Situation`], and the state of its API objects.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct ManagedCluster {
     /// The namespace of its objects.
     pub namespace: String,
@@ -48,10 +45,6 @@ pub struct ManagedCluster {
     pub outcome_age: Duration,
     /// A heartbeat may be missing only because the operator has just started.
     pub awaits_heartbeats: bool,
-    /// See [`Situation::health`].
-    pub health: BTreeMap<HostName, HostHealth>,
-    /// See [`Situation::catalogs`].
-    pub catalogs: Catalogs,
     /// See [`Situation::symptoms`].
     pub symptoms: Option<Symptoms>,
     /// See [`Situation::setup`].
@@ -64,23 +57,19 @@ pub struct ManagedCluster {
     /// archived the authkey.
     pub unconfirmed_removals: BTreeMap<HostName, String>,
     /// Why the next change needs approval, because of what the hosts remember of an earlier `PveCluster`.
-    #[doc(hidden)]
     pub inherited_hold: Option<String>,
     /// The planner's result, once a decision has needed it. Planning a spec to its end is the most
     /// expensive part of a decision.
-    pub(crate) proposal: OnceLock<Proposal>,
+    pub proposal: OnceLock<Proposal>,
     /// What corosync-qnetd has logged on the cluster's witness.
-    #[doc(hidden)]
     pub witness_warnings: Vec<crate::health::Warning>,
 }
 
 impl ManagedCluster {
     /// The state in which only the planner and the guards decide: there is no earlier change, and
     /// no object that the operator would have to update first.
-    #[must_use]
     pub fn for_preview(situation: Situation<'_>) -> Self {
-        let Situation { desired, observed, health, catalogs, symptoms, setup, unset_keys } =
-            situation;
+        let Situation { desired, observed, symptoms, setup, unset_keys } = situation;
         let cluster = ClusterRecord {
             name: desired.name.to_string(),
             uid: String::new(),
@@ -96,8 +85,6 @@ impl ManagedCluster {
         Self {
             cluster: Some(cluster),
             observed: observed.clone(),
-            health: health.clone(),
-            catalogs: catalogs.clone(),
             symptoms: symptoms.cloned(),
             setup: setup.clone(),
             unset_keys: unset_keys.clone(),
@@ -106,19 +93,15 @@ impl ManagedCluster {
     }
 
     /// The spec, if the `PveCluster` exists and is valid.
-    #[must_use]
     pub fn desired(&self) -> Option<&DesiredCluster> {
         self.cluster.as_ref()?.desired.as_ref().ok()
     }
 
     /// The input of the health checks.
-    #[must_use]
     pub const fn situation_of_hosts(&self) -> Situation<'_, NoSpec> {
         Situation {
             desired: NoSpec,
             observed: &self.observed,
-            health: &self.health,
-            catalogs: &self.catalogs,
             symptoms: self.symptoms.as_ref(),
             setup: &self.setup,
             unset_keys: &self.unset_keys,
@@ -126,13 +109,11 @@ impl ManagedCluster {
     }
 
     /// The input of the planner and the guards, if the `PveCluster` exists and is valid.
-    #[must_use]
     pub fn situation(&self) -> Option<Situation<'_>> {
         Some(self.situation_of_hosts().with_spec(self.desired()?))
     }
 
     /// The permission for the next status, which shows the cluster as `standing`.
-    #[must_use]
     pub fn next_permission(&self, standing: &Standing, now_secs: i64) -> Option<Permission> {
         let judge = Judge {
             maintenance: &self.maintenance,
@@ -146,15 +127,11 @@ impl ManagedCluster {
     }
 
     /// The need for approval that follows from [`Self::inherited_hold`].
-    #[doc(hidden)]
-    #[must_use]
     pub fn inherited_need(&self) -> Option<Need> {
         self.inherited_hold.as_ref().map(|_| Need::Restored)
     }
 
     /// Says that the next change will need approval, and why.
-    #[doc(hidden)]
-    #[must_use]
     pub fn inherited_hold_note(&self) -> Option<String> {
         let why = self.inherited_hold.as_ref()?;
         Some(format!("the next change needs approval, because {why}"))
@@ -192,7 +169,7 @@ impl ManagedCluster {
             view.applied = None;
         }
         let proposal = propose(Situation { observed: &idle, ..situation });
-        let rescues = proposal.planned.plan.as_ref()?.stages.iter().any(Stage::rescues);
+        let rescues = proposal.plan.as_ref()?.stages.iter().any(Stage::rescues);
         rescues.then_some(proposal)
     }
 

@@ -7,7 +7,7 @@ use super::approval::ApprovalRequest;
 use super::ending::Ending;
 use super::wait::StageWait;
 use crate::guard::Refusal;
-use crate::plan::Blocker;
+use crate::reason::Cause;
 use crate::reason::Reason;
 use crate::situation::desired::InvalidSpec;
 
@@ -36,7 +36,6 @@ pub enum Status {
 
 impl Status {
     /// The reason for the conditions.
-    #[must_use]
     pub fn reason(&self) -> Reason {
         match self {
             Self::UpToDate(_) | Self::Deleted => Reason::AsWanted,
@@ -48,13 +47,11 @@ impl Status {
     }
 
     /// Whether there is no work left.
-    #[must_use]
     pub const fn is_settled(&self) -> bool {
         matches!(self, Self::UpToDate(_) | Self::Deleted)
     }
 
     /// Whether no change can start, even if the cause may clear by itself.
-    #[must_use]
     pub const fn is_blocked(&self) -> bool {
         matches!(self, Self::Stalled(_) | Self::Waiting(WaitReason::Blocked(..)))
     }
@@ -82,7 +79,7 @@ pub enum Progress {
 pub enum WaitReason {
     /// The planner lacks a report, with its message.
     #[error("{1}")]
-    Blocked(Blocker, String),
+    Blocked(Cause, String),
     /// The open change needs approval.
     #[error("{0}")]
     Approval(Box<ApprovalRequest>),
@@ -112,10 +109,9 @@ pub enum WaitReason {
 
 impl WaitReason {
     /// The reason for the conditions.
-    #[must_use]
     pub const fn reason(&self) -> Reason {
         match self {
-            Self::Blocked(blocker, _) => Reason::Blocker(*blocker),
+            Self::Blocked(cause, _) => Reason::Cause(*cause),
             Self::Approval(_) => Reason::WaitingForApproval,
             Self::Stage(_) | Self::HaRearm(_) => Reason::WaitingForHost,
             Self::RetryBackoff { .. } => Reason::RolledBack,
@@ -141,7 +137,6 @@ pub enum PauseReason {
 
 impl PauseReason {
     /// The reason for the conditions.
-    #[must_use]
     pub const fn reason(&self) -> Reason {
         match self {
             Self::Plan(_) | Self::Stage(_) => Reason::Paused,
@@ -169,13 +164,13 @@ pub enum StallReason {
     },
     /// The planner cannot plan, with its message.
     #[error("{1}")]
-    Blocked(Blocker, String),
+    Blocked(Cause, String),
     /// A safety check (guard) refuses the plan.
     #[error("{}", .0.sentence())]
     Refused(Box<Refusal>),
     /// The open change waits for something that does not clear by itself.
     #[error("{1}")]
-    Stage(Blocker, StageWait),
+    Stage(Cause, StageWait),
     /// The last change is neither applied nor rolled back.
     #[error("{change} failed: {error}; fix the cause, and run `{}`", retry_command(.change))]
     Failed {
@@ -219,13 +214,12 @@ pub enum StallReason {
 
 impl StallReason {
     /// The reason for the conditions.
-    #[must_use]
     pub fn reason(&self) -> Reason {
         match self {
             Self::InvalidSpec(_) => Reason::InvalidSpec,
             Self::NameTaken { .. } => Reason::NameTaken,
-            Self::Blocked(blocker, _) | Self::Stage(blocker, _) => Reason::Blocker(*blocker),
-            Self::Refused(refusal) => Reason::from(&**refusal),
+            Self::Blocked(cause, _) | Self::Stage(cause, _) => Reason::Cause(*cause),
+            Self::Refused(refusal) => Reason::Cause(refusal.cause()),
             Self::Failed { .. } => Reason::Failed,
             Self::RetriesExhausted { .. } | Self::UnfitPath { .. } => Reason::RolledBack,
             Self::KeySharingFailed(_) => Reason::KeySharingFailed,

@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, HostName};
-use crate::plan::Blocker;
+use crate::reason::Cause;
 
 /// The position of a stage in its change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -131,12 +131,12 @@ pub enum CertificateWait {
 
 impl CertificateWait {
     /// The reason to report if an administrator has to act.
-    pub(super) const fn blocker(&self) -> Option<Blocker> {
+    pub(super) const fn cause(&self) -> Option<Cause> {
         match self {
             Self::SecretUnusable(_) | Self::SecretReplaced(_) | Self::SecretDropped(_) => {
-                Some(Blocker::SecretUnusable)
+                Some(Cause::SecretUnusable)
             }
-            Self::WitnessDisconnected(..) => Some(Blocker::HostNotConnected),
+            Self::WitnessDisconnected(..) => Some(Cause::HostNotConnected),
             Self::NotRequested(_)
             | Self::WitnessMissing(_)
             | Self::AuthorityChanged(..)

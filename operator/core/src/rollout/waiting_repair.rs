@@ -8,7 +8,6 @@ use crate::situation::{NoSpec, Situation};
 
 impl WaitingRepair {
     /// `None` if these stages repair nothing. `command` approves them.
-    #[must_use]
     pub fn new(stages: &[Stage], situation: Situation<'_, NoSpec>, command: Means) -> Option<Self> {
         let starts_qdevice = stages.iter().any(|stage| stage.has_action(&Action::StartDevice {}));
         let repair = stages.iter().find(|it| it.repairs() || it.repair_actions().next().is_some());

@@ -21,7 +21,6 @@ use crate::situation::qdevice::StagedCertificateView;
 
 impl ManagedCluster {
     /// Returns the first witness entry that has to change.
-    #[must_use]
     pub fn witness_registration(&self) -> Option<Registration> {
         let cluster = self.cluster.as_ref()?;
         let named = cluster.witness.as_deref().filter(|_| !self.dissolves());

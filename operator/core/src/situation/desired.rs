@@ -24,7 +24,6 @@ pub struct InvalidSpec {
 
 impl InvalidSpec {
     /// The error for one field.
-    #[must_use]
     pub fn new(field: impl Into<String>, sentence: impl Into<String>) -> Self {
         Self { field: field.into(), sentence: sentence.into() }
     }

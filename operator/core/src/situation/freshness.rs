@@ -25,7 +25,6 @@ pub enum Freshness<'a> {
 
 impl HostView {
     /// Judges this report against the reports of other hosts. `others` may include this host.
-    #[must_use]
     pub fn freshness<'a>(&self, others: impl IntoIterator<Item = &'a Self>) -> Freshness<'_> {
         if let Some(error) = &self.unreadable {
             Freshness::Unreadable(error)
@@ -40,7 +39,6 @@ impl HostView {
 
     /// The sequence number of the ring. It grows with every membership change that a node takes
     /// part in.
-    #[must_use]
     pub fn ring_sequence(&self) -> Option<u64> {
         let (_representative, sequence) = self.ring.as_deref()?.split_once('.')?;
         u64::from_str_radix(sequence, 16).ok()
@@ -77,7 +75,6 @@ impl HostView {
 
 impl ObservedCluster {
     /// Judges a report against the reports of all hosts of the cluster.
-    #[must_use]
     pub fn freshness<'a>(&self, host: &'a HostView) -> Freshness<'a> {
         host.freshness(self.hosts.values())
     }
@@ -89,7 +86,6 @@ impl ObservedCluster {
 }
 
 /// Describes the split brain that these current reports show, if they show one.
-#[must_use]
 pub fn split_brain<'a>(current: impl IntoIterator<Item = &'a HostView>) -> Option<String> {
     let quorate: Vec<_> =
         current.into_iter().filter(|host| host.quorate && !host.members.is_empty()).collect();

@@ -3,9 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-#[allow(deprecated, reason = "keeps the paths of a release")]
-#[doc(hidden)]
-pub use crate::compat::diagnosis::Problem;
 use crate::ids::NodeName;
 use crate::situation::qdevice::DeviceView;
 
@@ -26,7 +23,6 @@ pub enum QdeviceFault {
 
 impl QdeviceFault {
     /// Judges a node on which corosync runs.
-    #[must_use]
     pub const fn of(is_configured: bool, device: &DeviceView) -> Option<Self> {
         let DeviceView { enabled, alive, casts, .. } = *device;
         match (is_configured, device.certificate.is_some()) {

@@ -1,4 +1,4 @@
-//! What an agent reports for the health checks, beyond the planner's view of its host.
+//! What an agent reports for the health checks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,15 +9,13 @@ use crate::pve::history::IdleDatabase;
 use crate::pve::history::loss::{LostWrite, Removal};
 use crate::pve::tasks::LongTask;
 use crate::reason::code::Code;
-use crate::situation::observed::HostView;
 use crate::situation::problem::Problem;
 use crate::situation::rehearsal::Rehearsal;
 
-/// One host's findings and tests. An older agent has only degraded links.
+/// One host's findings and tests.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HostHealth {
-    /// Whether the agent runs the checks of [`super::host`].
+    /// Whether the agent has run its checks.
     pub checks_itself: bool,
     /// The results of those checks.
     pub findings: Vec<Problem>,
@@ -26,7 +24,6 @@ pub struct HostHealth {
     /// The links that are slow or lossy, with their figures.
     pub degraded: BTreeMap<(LinkNumber, NodeId), (LinkClass, String)>,
     /// What the agent says about each path that is down.
-    #[doc(hidden)]
     pub link_evidence: BTreeMap<(LinkNumber, NodeId), String>,
     /// The links that have gone down repeatedly.
     pub outages: BTreeMap<(LinkNumber, NodeId), Outages>,
@@ -34,44 +31,32 @@ pub struct HostHealth {
     /// seconds since 1970.
     pub newest_guests: Option<BTreeMap<u32, i64>>,
     /// The writes that a merge has undone.
-    #[doc(hidden)]
     pub lost_writes: Vec<LostWrite>,
     /// Those of them that had moved a guest, or had deleted a guest or a file, by their IDs.
-    #[doc(hidden)]
     pub lost_removals: BTreeMap<String, Removal>,
     /// The guests whose earlier configurations the host offers to restore, by the offers' IDs.
-    #[doc(hidden)]
     pub restorable_guests: BTreeMap<String, u32>,
     /// The database, while it follows no quorate cluster.
-    #[doc(hidden)]
     pub database: Option<IdleDatabase>,
     /// The answers before a move or a rename. `None` for an agent that gives none.
-    #[doc(hidden)]
     pub rehearsals: Option<Vec<Rehearsal>>,
     /// The server that manages the cluster runs on this host.
-    #[doc(hidden)]
     pub runs_server: bool,
     /// The cluster of this host writes outside copies.
-    #[doc(hidden)]
     pub has_outside_copy: bool,
     /// The host's part of the table of guests, if it is known.
-    #[doc(hidden)]
     pub guests: Option<GuestReport>,
     /// The guests that run on the host, if that is known.
-    #[doc(hidden)]
     pub running_guests: Option<BTreeSet<u32>>,
     /// The tasks on the host that must not be interrupted.
     pub long_tasks: Vec<LongTask>,
     /// The network interfaces, each with the bridge or bond whose port it is. Empty if they are unknown.
-    #[doc(hidden)]
     pub interfaces: BTreeMap<String, Option<String>>,
     /// What its daemons have logged around the last change of its state.
-    #[doc(hidden)]
     pub warnings: Vec<Warning>,
 }
 
 /// A warning that a daemon has logged.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Warning {
     /// The name of the daemon's program.
@@ -91,6 +76,11 @@ impl Warning {
 }
 
 impl HostHealth {
+    /// Whether an administrator has lowered the expected votes.
+    pub(super) fn is_quorum_forced(&self) -> bool {
+        self.findings.iter().any(|finding| finding.code == Code::QuorumForced)
+    }
+
     /// Whether corosync has exited only because another member ran a higher version.
     pub(crate) fn is_outrun(&self) -> bool {
         self.findings.iter().any(|finding| finding.code == Code::CorosyncOutdated)
@@ -106,12 +96,6 @@ impl HostHealth {
     /// Whether a precondition of corosync fails, so that a restart would leave it stopped.
     pub(crate) fn cannot_start_corosync(&self) -> bool {
         self.findings.iter().any(Problem::prevents_corosync_start)
-    }
-
-    /// Whether a write on this host goes into the database that the cluster will keep.
-    pub(crate) fn has_the_clusters_files(&self, view: &HostView) -> bool {
-        let is_forced = self.findings.iter().any(|finding| finding.code == Code::QuorumForced);
-        view.quorate && view.pmxcfs_writable && !is_forced
     }
 }
 

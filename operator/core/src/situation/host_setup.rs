@@ -5,11 +5,11 @@ use std::net::IpAddr;
 
 use ipnet::{IpAdd as _, IpNet};
 
-use crate::ids::{HostName, NodeName};
-use crate::net::host_files::Settings;
+use crate::ids::HostName;
 use crate::situation::observed::HostView;
+pub use crate::situation::rename::Rename;
 
-/// The part of the spec and of the reports that concerns host edits.
+/// The part of the spec that concerns host edits.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HostSetup {
     pub networks: Vec<Network>,
@@ -18,8 +18,6 @@ pub struct HostSetup {
     pub renames: BTreeMap<HostName, Rename>,
     /// The places that may keep a former address or name.
     pub accepted_uses: Vec<String>,
-    /// The reports of the hosts that allow edits.
-    pub settings: BTreeMap<HostName, Settings>,
 }
 
 /// A network in which every host is to have an address.
@@ -42,65 +40,34 @@ pub struct Management {
     pub addresses: BTreeMap<HostName, IpAddr>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Rename {
-    pub from: NodeName,
-    pub to: NodeName,
-}
-
-impl Rename {
-    #[must_use]
-    pub const fn new(from: NodeName, to: NodeName) -> Self {
-        Self { from, to }
-    }
-}
-
 impl HostSetup {
-    /// The spec asks for no edit, and no host allows one.
+    /// The spec asks for no edit.
     pub(crate) const NONE: Self = Self {
         networks: Vec::new(),
         management: Management { network: None, gateway: None, addresses: BTreeMap::new() },
         renames: BTreeMap::new(),
         accepted_uses: Vec::new(),
-        settings: BTreeMap::new(),
     };
 
     /// Whether the spec sets management addresses, so that the names follow their links.
-    #[must_use]
     pub fn sets_management(&self) -> bool {
         self.management != Management::default()
-    }
-
-    /// The address of a host's name, with the prefix length of its interface.
-    #[must_use]
-    pub fn name_address(&self, host: &HostName, view: &HostView) -> Option<IpNet> {
-        let own = |ip: &IpAddr| view.addresses.iter().find(|net| net.addr() == *ip).copied();
-        match self.settings.get(host).and_then(|it| it.name_address) {
-            Some(address) => own(&address),
-            None => view.fitness.name_addresses.iter().flatten().find_map(own),
-        }
-    }
-
-    /// The management addresses that a host has during a move. The one in use comes first.
-    pub(crate) fn moving(&self, host: &HostName) -> &[IpAddr] {
-        self.settings.get(host).map_or(&[], |it| &it.moving)
     }
 
     /// The management address that the spec wants. `None` if it names none, or none can be derived.
     pub(crate) fn management_address(&self, host: &HostName, view: &HostView) -> Option<IpAddr> {
         self.management.addresses.get(host).copied().or_else(|| {
             let network = self.management.network?;
-            let now = self.name_address(host, view)?;
-            let mut known = [now.addr()].into_iter().chain(self.moving(host).iter().copied());
+            let now = view.name_address()?;
+            let mut known = [now.addr()].into_iter().chain(view.moving().iter().copied());
             known.find(|ip| network.contains(ip)).or_else(|| with_host_part(network, now))
         })
     }
 
     /// The new management address of a host whose move has not ended.
     pub(super) fn moving_to(&self, host: &HostName, view: &HostView) -> Option<IpAddr> {
-        let now = self.name_address(host, view)?.addr();
-        self.management_address(host, view).filter(|to| *to != now || !self.moving(host).is_empty())
+        let now = view.name_address()?.addr();
+        self.management_address(host, view).filter(|to| *to != now || !view.moving().is_empty())
     }
 }
 
@@ -125,7 +92,6 @@ pub(crate) fn with_host_part(network: IpNet, address: IpNet) -> Option<IpAddr> {
 }
 
 /// Whether a host can have this address in a network.
-#[must_use]
 pub fn is_usable(network: IpNet, address: IpAddr) -> bool {
     let is_point_to_point = network.max_prefix_len() - network.prefix_len() < 2;
     network.contains(&address)

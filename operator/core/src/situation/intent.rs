@@ -10,8 +10,6 @@ use crate::ids::{HostName, NodeName};
 
 impl<'a> Situation<'a> {
     /// `None` if no member is to lose an address or a name. It stays the same during a move.
-    #[doc(hidden)]
-    #[must_use]
     pub fn intent(self) -> Option<Intent> {
         let moves: Vec<_> = self
             .desired
@@ -39,25 +37,22 @@ impl<'a> Situation<'a> {
     fn moves_of(self, host: &HostName) -> Option<Vec<AddressMove>> {
         let view = self.observed.hosts.get(host).filter(|view| !view.is_empty())?;
         let to = self.setup.moving_to(host, view)?;
-        let now = self.setup.name_address(host, view)?;
+        let now = view.name_address()?;
         let network = self.setup.management.network.unwrap_or(now);
         let node = view.hostname.parse::<NodeName>().ok()?;
         let to = IpNet::new(to, network.prefix_len()).ok()?;
         let is_former = |net: &&IpNet| {
-            net.addr() != to.addr()
-                && (**net == now || self.setup.moving(host).contains(&net.addr()))
+            net.addr() != to.addr() && (**net == now || view.moving().contains(&net.addr()))
         };
         let former = view.addresses.iter().filter(is_former);
         Some(former.map(|from| AddressMove { node: node.clone(), from: *from, to }).collect())
     }
 
     /// The members whose agents can answer, each with its answer to this intent.
-    #[doc(hidden)]
-    #[must_use]
     pub fn rehearsals(self, intent: &Intent) -> Vec<(&'a HostName, Option<&'a Rehearsal>)> {
         let answer = |host: &'a HostName| {
-            self.observed.hosts.get(host).filter(|view| view.connected && !view.is_empty())?;
-            let all = self.health.get(host)?.rehearsals.as_ref()?;
+            let view = self.observed.hosts.get(host).filter(|it| it.connected && !it.is_empty())?;
+            let all = view.health.rehearsals.as_ref()?;
             Some((host, all.iter().find(|it| it.intent == *intent)))
         };
         self.desired.nodes.iter().filter_map(|node| answer(&node.host)).collect()

@@ -23,13 +23,16 @@ pub(crate) struct MergeLoss<'a> {
 impl<'a> Situation<'a> {
     /// The first such guest that its host's `acceptedLosses` does not name.
     pub(crate) fn merge_loss(self) -> Option<MergeLoss<'a>> {
-        let Self { observed, catalogs, .. } = self;
+        let observed = self.observed;
         let connected = observed.hosts.iter().filter(|(_, view)| view.connected);
-        let sides =
-            connected.filter_map(|(host, view)| Some((host, view, self.newest_guests(host)?)));
+        let sides = connected
+            .filter_map(|(host, view)| Some((host, view, view.health.newest_guests.as_ref()?)));
         let unique = |host: &'a HostName, own: &'a Written, other: &'a Written| {
             let is_accepted = move |id: &u32| {
-                catalogs.get(host).is_some_and(|it| it.accepted.contains(&format!("guest/{id}")))
+                observed.hosts[host]
+                    .catalog
+                    .as_ref()
+                    .is_some_and(|it| it.accepted.contains(&format!("guest/{id}")))
             };
             unknown_to(own, other).filter(move |id| !is_accepted(id))
         };
@@ -60,20 +63,16 @@ impl<'a> Situation<'a> {
             let is_managed = view.claim == Claim::Ours
                 && !view.paused
                 && self.desired.nodes.iter().any(|node| node.host == *host);
-            let health = self.health.get(host).filter(|it| it.has_the_clusters_files(view));
-            is_managed && health.is_some_and(|it| it.lost_writes.iter().any(is_later))
+            is_managed
+                && view.has_the_clusters_files()
+                && view.health.lost_writes.iter().any(is_later)
         })
-    }
-
-    fn newest_guests(self, host: &HostName) -> Option<&'a Written> {
-        let reported = self.health.get(host).and_then(|health| health.newest_guests.as_ref());
-        reported.or_else(|| self.symptoms?.newest_guests.get(host))
     }
 
     /// Whether `host` has changed a guest alone, and the database of `peer` has at least as many
     /// writes. Those may all be writes of status files.
     fn is_outvoted(self, host: &HostName, peer: &HostName, guest: u32) -> bool {
-        let database = |host| self.health.get(host)?.database.as_ref();
+        let database = |host| self.observed.hosts.get(host)?.health.database.as_ref();
         let (Some(own), Some(other)) = (database(host), database(peer)) else { return false };
         own.unshared.contains_key(&Item::Guest(guest)) && other.version >= own.version
     }

@@ -5,11 +5,10 @@ mod absence;
 pub mod catalog;
 pub mod desired;
 pub mod freshness;
-#[doc(hidden)]
 pub mod guest_table;
+mod host_catalog;
 pub mod host_faults;
 pub(crate) mod host_health;
-#[doc(hidden)]
 pub mod host_setup;
 mod input;
 mod intent;
@@ -18,14 +17,13 @@ pub(crate) mod merge_losses;
 pub mod observed;
 pub(crate) mod problem;
 pub mod qdevice;
-#[doc(hidden)]
 pub mod rehearsal;
 pub mod removed_nodes;
+mod rename;
 pub(crate) mod renames;
 pub mod separation;
 pub(crate) mod symptoms;
 mod target;
-#[doc(hidden)]
 pub mod uses;
 pub mod watchdog;
 

@@ -11,6 +11,7 @@ use crate::conf::quorum::Votes;
 use crate::conf::{Document, QNETD_PORT};
 use crate::conf::{WAIT_FOR_ALL, first_version_for_pmxcfs};
 use crate::ids::{ChangeNumber, ConfigVersion, Digest, Fingerprint, HostName, LinkNumber, NodeId};
+use crate::net::host_files::Settings;
 use crate::pve::datacenter::{DatacenterView, Lines, Traffic, TransferWish};
 use crate::pve::guest_import::ImportView;
 use crate::pve::ha::HaState;
@@ -19,13 +20,11 @@ use crate::pve::inventory::{Inventory, InventoryState};
 use crate::pve::node_settings::NodeSetting;
 use crate::pve::references::Reference;
 pub use crate::situation::absence::Absence;
+use crate::situation::host_catalog::HostCatalog;
 use crate::situation::host_faults::NodeDirectories;
+use crate::situation::host_health::HostHealth;
 use crate::situation::join_requirements::Fitness;
 use crate::situation::qdevice::{DeviceView, SecretView, WitnessView};
-
-#[allow(deprecated, reason = "keeps the paths of the first release")]
-#[doc(hidden)]
-pub use crate::compat::Met;
 
 /// Everything known about one cluster at one moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -108,8 +107,7 @@ pub struct HostView {
     pub references: BTreeSet<Reference>,
     /// SDN settings, resource mappings and cron jobs that name this machine's node.
     pub node_settings: BTreeSet<NodeSetting>,
-    /// The directories in /etc/pve/nodes that do not match the nodelist. An older agent reports
-    /// none.
+    /// The directories in /etc/pve/nodes that do not match the nodelist.
     pub node_directories: NodeDirectories,
     /// `/etc/pve/corosync.conf`.
     pub pmxcfs_file: Option<FileView>,
@@ -167,6 +165,13 @@ pub struct HostView {
     pub may_share: BTreeSet<String>,
     /// Whether the host is to join with its guests, and what that depends on.
     pub import: ImportView,
+    /// What the agent has found and tested on its own host.
+    pub health: HostHealth,
+    /// What the host's /etc/pve defines, and which losses the administrator accepts. `None` in a plan
+    /// from files that do not have it.
+    pub catalog: Option<HostCatalog>,
+    /// The host's network configuration, if it allows edits of it.
+    pub settings: Option<Settings>,
 }
 
 /// The `PveCluster` that manages a host.
@@ -220,7 +225,6 @@ pub struct AppliedStage {
 impl ObservedCluster {
     /// Whether a host lacks quorum only because its corosync-qdevice was never started. Each node
     /// counts the QDevice's votes through its own daemon, so others in its ring can be quorate.
-    #[must_use]
     pub fn needs_qdevice_start(&self, view: &HostView) -> bool {
         let has_votes = |other: &HostView| {
             other.connected && other.quorate && other.device.casts && other.ring == view.ring
@@ -237,15 +241,12 @@ impl ObservedCluster {
     }
 
     /// /etc/pve/corosync.conf, as a quorate host has it.
-    #[must_use]
     pub fn file_in_force(&self) -> Option<&FileView> {
         let mut quorate = self.current().filter(|(_, host)| host.quorate);
         quorate.find_map(|(_, host)| host.pmxcfs_file.as_ref())
     }
 
     /// The TCP port at which the nodes reach QNetd, even if they have no quorum.
-    #[doc(hidden)]
-    #[must_use]
     pub fn qnetd_port(&self) -> u16 {
         let on_disks = self.current().filter_map(|(_, host)| host.disk_file.as_ref());
         let mut files = self.file_in_force().into_iter().chain(on_disks);
@@ -255,7 +256,6 @@ impl ObservedCluster {
 
     /// The highest `config_version` that was seen or reserved. The next configuration uses a higher
     /// one, because a version must never be reused.
-    #[must_use]
     pub fn highest_version(&self) -> ConfigVersion {
         let of_host = |host: &HostView| {
             let files =
@@ -273,8 +273,26 @@ impl ObservedCluster {
 }
 
 impl HostView {
+    /// The address of the host's name, with the prefix length of its interface.
+    pub fn name_address(&self) -> Option<IpNet> {
+        let own = |ip: &IpAddr| self.addresses.iter().find(|net| net.addr() == *ip).copied();
+        match self.settings.as_ref().and_then(|it| it.name_address) {
+            Some(address) => own(&address),
+            None => self.fitness.name_addresses.iter().flatten().find_map(own),
+        }
+    }
+
+    /// The management addresses that the host has during a move. The one in use comes first.
+    pub(crate) fn moving(&self) -> &[IpAddr] {
+        self.settings.as_ref().map_or(&[], |it| &it.moving)
+    }
+
+    /// Whether /etc/pve is the one that a quorum of the nodes writes to.
+    pub(crate) fn has_the_clusters_files(&self) -> bool {
+        self.quorate && self.pmxcfs_writable && !self.health.is_quorum_forced()
+    }
+
     /// The host's guests, storages and other entries in /etc/pve, or `None` if they are unknown.
-    #[must_use]
     pub const fn inventory(&self) -> Option<Inventory<'_>> {
         match self.inventory_state {
             InventoryState::Read => Some(Inventory {
@@ -288,7 +306,6 @@ impl HostView {
     }
 
     /// The administrator's reason, if this machine is declared dead.
-    #[must_use]
     pub fn declared_dead(&self) -> Option<&str> {
         self.absence
             .as_ref()
@@ -306,7 +323,6 @@ impl HostView {
     }
 
     /// The administrator's reason, if this machine is declared temporarily off (away).
-    #[must_use]
     pub fn declared_away(&self) -> Option<&str> {
         self.absence
             .as_ref()
@@ -315,13 +331,11 @@ impl HostView {
     }
 
     /// Whether corosync is known to have started with `wait_for_all`, which no reload turns off.
-    #[must_use]
     pub fn started_with_wait_for_all(&self) -> bool {
         self.started_with.get(WAIT_FOR_ALL).is_some_and(|value| value != "0")
     }
 
     /// Whether the host has no corosync.conf and no running corosync.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.unreadable.is_none()
             && self.pmxcfs_file.is_none()
@@ -331,20 +345,17 @@ impl HostView {
 
     /// Whether the reported guests and settings are those of a standalone database. A listed node
     /// that never started has one, and its removal leaves that database alone.
-    #[must_use]
     pub fn has_own_database(&self) -> bool {
         self.is_empty() && self.declared_dead().is_none()
     }
 
     /// The file that corosync runs, if it is known.
-    #[must_use]
     pub fn loaded_file(&self) -> Option<&FileView> {
         let file = self.running_file.as_ref().or(self.pmxcfs_file.as_ref())?;
         (file.version.is_some() && file.version == self.running_version).then_some(file)
     }
 
     /// An address that the host's own name resolves to and that none of its interfaces has.
-    #[must_use]
     pub fn foreign_name_address(&self) -> Option<IpAddr> {
         let resolved = self.fitness.name_addresses.as_ref()?;
         let own: Vec<_> = self.addresses.iter().map(IpNet::addr).collect();
@@ -365,7 +376,6 @@ impl From<&ConfText> for FileView {
 
 impl WitnessView {
     /// Whether a host's corosync-qdevice is connected to this witness.
-    #[must_use]
     pub fn hears(&self, host: &HostView) -> bool {
         self.connected && host.addresses.iter().any(|net| self.voters.contains(&net.addr()))
     }

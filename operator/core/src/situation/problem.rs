@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::LinkNumber;
 use crate::reason::code::{Code, Severity};
-use crate::reason::{Means, Precondition, Program, Step, TimelineEntry, compat};
+use crate::reason::{Means, Precondition, Program, Step, TimelineEntry, program};
 
 /// The component of a problem with the cluster's self-signed certificate authority.
 pub(crate) const AUTHORITY_FILE: &str = "pve-root-ca.pem";
@@ -14,7 +14,6 @@ pub(crate) const AUTHORITY_FILE: &str = "pve-root-ca.pem";
 /// What a problem is about. With no field set, it is the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Subject {
     /// The node.
     pub node: Option<String>,
@@ -40,7 +39,6 @@ impl Subject {
     }
 
     /// Whether this node is the subject, or one of the pair.
-    #[must_use]
     pub fn concerns(&self, node: &str) -> bool {
         [&self.node, &self.peer].into_iter().flatten().any(|name| name == node)
     }
@@ -48,7 +46,6 @@ impl Subject {
 
 /// Something that is wrong, with one next step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Problem {
     /// Its kind.
     pub code: Code,
@@ -62,11 +59,10 @@ pub struct Problem {
     pub evidence: String,
     /// The next step, without a full stop. Commands are between backticks. It is the wording of `steps`.
     pub next: String,
-    /// The next step as data. An agent of an earlier release sends none.
+    /// The next step as data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
-    /// A reboot's evidence as data. An agent of an earlier release sends none.
-    #[doc(hidden)]
+    /// A reboot's evidence as data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub timeline: Vec<TimelineEntry>,
     /// A report or a test that may name another cause is still missing.
@@ -103,8 +99,6 @@ impl Problem {
     }
 
     /// Whether it is about a certificate authority that the cluster can reissue by itself.
-    #[doc(hidden)]
-    #[must_use]
     pub fn is_of_own_authority(&self) -> bool {
         matches!(self.code, Code::AuthorityExpires | Code::AuthorityRejected)
             && self.subject.component.as_deref() == Some(AUTHORITY_FILE)
@@ -116,13 +110,11 @@ impl Problem {
 
     /// The time of an event, such as a reset, in seconds since 1970. It is the subject's component, so
     /// that each event has its own key.
-    #[must_use]
     pub fn happened_secs(&self) -> Option<i64> {
         self.subject.component.as_ref().filter(|_| self.code.is_event())?.parse().ok()
     }
 
     /// The headline with the evidence. An event has its evidence below it, line by line.
-    #[must_use]
     pub fn description(&self) -> String {
         if self.code.is_event() {
             return format!("{}.\n  {}", self.headline, self.evidence.replace('\n', "\n  "));
@@ -131,13 +123,11 @@ impl Problem {
     }
 
     /// The next step for a reader who has this program.
-    #[must_use]
     pub fn next_for(&self, program: Program) -> String {
-        compat::for_reader(program, &self.next)
+        program::for_reader(program, &self.next)
     }
 
     /// A problem with the usual severity of its code.
-    #[must_use]
     pub fn new(code: Code, subject: Subject, headline: impl Into<String>) -> Self {
         let severity = code.severity();
         let headline = headline.into();
@@ -158,20 +148,17 @@ impl Problem {
     }
 
     /// Sets the evidence.
-    #[must_use]
     pub fn because(self, evidence: impl Into<String>) -> Self {
         Self { evidence: evidence.into(), ..self }
     }
 
     /// Sets a manual next step.
-    #[must_use]
     pub fn then(mut self, next: impl Into<String>) -> Self {
         self.set_steps(vec![Step::new(next, Means::Manual)]);
         self
     }
 
     /// Sets the next step from a template, which has a `STEP` for each means.
-    #[must_use]
     pub fn then_use(
         mut self,
         template: impl AsRef<str>,
@@ -192,18 +179,13 @@ impl Problem {
         (self.next, self.steps) = (Step::sentence(&steps), steps);
     }
 
-    /// The steps, also of a problem that an agent of an earlier release has passed on.
-    pub(crate) fn next_steps(&self) -> Vec<Step> {
-        if self.steps.is_empty() { compat::steps(&self.next) } else { self.steps.clone() }
-    }
-
     pub(crate) fn add_steps(&mut self, steps: Vec<Step>) {
-        self.set_steps([self.next_steps(), steps].concat());
+        self.set_steps([self.steps.clone(), steps].concat());
     }
 
     /// Puts a precondition before all steps.
     pub(crate) fn require(&mut self, precondition: Precondition) {
-        let mut steps = self.next_steps();
+        let mut steps = self.steps.clone();
         if let Some(first) = steps.first_mut() {
             first.preconditions.insert(0, precondition);
         }
@@ -215,7 +197,6 @@ impl Problem {
     }
 
     /// Identifies the problem for as long as it lasts.
-    #[must_use]
     pub fn key(&self) -> String {
         let Subject { node, peer, link, component } = &self.subject;
         let link = link.map(|link| link.to_string());
@@ -242,7 +223,6 @@ impl fmt::Display for Problem {
 
 /// A kind of problem that the administrator wants to live with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Acceptance {
     /// The name of its code.
     pub code: String,
@@ -255,13 +235,11 @@ pub struct Acceptance {
 
 impl Acceptance {
     /// Accepts a code for one node or for all.
-    #[must_use]
     pub const fn new(code: String, node: Option<String>) -> Self {
         Self { code, node, happened_secs: None }
     }
 
     /// Whether it hides a problem. A warning that has cost the cluster its quorum is critical, and stays.
-    #[must_use]
     pub fn covers(&self, problem: &Problem) -> bool {
         problem.severity != Severity::Critical
             && problem.code.can_be_accepted()
@@ -273,7 +251,6 @@ impl Acceptance {
 }
 
 /// Drops duplicates and every problem that another one explains, and sorts the rest.
-#[must_use]
 pub fn without_symptoms(mut all: Vec<Problem>) -> Vec<Problem> {
     all.sort_by(|a, b| (a.code, &a.subject).cmp(&(b.code, &b.subject)));
     all.dedup_by(|a, b| (a.code, &a.subject) == (b.code, &b.subject));

@@ -81,13 +81,11 @@ pub struct DeviceView {
 
 impl DeviceView {
     /// Whether the node can rely on the QDevice's votes at the next failure.
-    #[must_use]
     pub const fn is_reliable(&self) -> bool {
         self.casts && !self.unreachable
     }
 
     /// Whether the daemon has a certificate to start with, in use or staged.
-    #[must_use]
     pub fn has_certificate(&self) -> bool {
         self.certificate.is_some() || self.laid.as_ref().is_some_and(|laid| laid.request.is_none())
     }
@@ -147,7 +145,6 @@ impl WitnessView {
     /// Describes the other cluster that uses this name at the witness, ignoring case. QNetd treats
     /// names that differ in case as separate clusters, but admits the nodes of each under the
     /// other's name, because NSS compares certificate names case-insensitively (measured).
-    #[must_use]
     pub fn holder(&self, name: &ClusterName) -> Option<&str> {
         let is_same = |held: &ClusterName| held.as_str().eq_ignore_ascii_case(name.as_str());
         self.names.iter().find(|(held, _)| is_same(held)).map(|(_, holder)| holder.as_str())

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::host_setup::Rename;
+use super::rename::Rename;
 use crate::ids::NodeName;
 
 /// The addresses and names that the spec takes away from members.

@@ -12,16 +12,13 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use crate::change::feature::Feature;
 use crate::change::{Departure, Tombstone};
 use crate::conf::Config;
 use crate::ids::Fingerprint;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
+use crate::situation::join_requirements::Feature;
 use crate::situation::observed::{Claim, HostView, ObservedCluster};
 use crate::situation::separation::{own_ids, own_tombstones};
-
-#[allow(deprecated, reason = "keeps the paths of earlier releases")]
-pub use crate::compat::situation::{lacks_inventory, leaving};
 
 /// The desired state without the nodes that are declared dead. The declaration alone requests their
 /// removal.
@@ -42,7 +39,6 @@ fn without_the_dead<'a>(
 
 /// The effective desired state: no members if the cluster is being dissolved, otherwise all that
 /// are not declared dead.
-#[must_use]
 pub fn in_effect<'a>(
     desired: &'a DesiredCluster,
     observed: &ObservedCluster,
@@ -55,7 +51,6 @@ pub fn in_effect<'a>(
 
 /// Whether a machine was removed as dead and is now back with its old disk. Everything on that disk
 /// is outdated, because the cluster moved the node's guests and references before the removal.
-#[must_use]
 pub fn was_dead(view: &HostView, observed: &ObservedCluster) -> bool {
     let mut dead = observed.tombstones().filter(|gone| gone.departure().is_dead());
     dead.any(|gone| gone.name.as_str() == view.hostname && own_ids(view).contains(&gone.node_id))
@@ -64,20 +59,18 @@ pub fn was_dead(view: &HostView, observed: &ObservedCluster) -> bool {
 /// Whether the members have a record of this host's removal (tombstone). They verified its guests
 /// before they accepted the record. A manual `pvecm delnode` verifies nothing, and has no record
 /// until an approved change adds one.
-#[must_use]
 pub fn was_removed_by_operator(view: &HostView, observed: &ObservedCluster) -> bool {
     own_tombstones(view, observed).next().is_some()
 }
 
 /// Whether an administrator made this member standalone, as with `pmxcfs -l`, and the cluster has
 /// no record of that yet. A reinstalled machine does not count, because it has lost its guests.
-#[must_use]
 pub fn was_separated_manually(view: &HostView, observed: &ObservedCluster) -> bool {
     is_former_member(view) && !was_removed_by_operator(view, observed)
 }
 
 fn is_former_member(view: &HostView) -> bool {
-    view.has_own_database() && view.fitness.supports(Feature::FormerMember)
+    view.has_own_database() && view.fitness.features.contains(&Feature::FormerMember)
 }
 
 /// Whether the cluster has yet to record a manual separation, or to archive its copies of that
@@ -106,7 +99,6 @@ pub(crate) fn leftover_guests(observed: &ObservedCluster, node: &str) -> usize {
 
 /// Whether a host's agent is disconnected, and the nodelist of the quorate cluster is known not to
 /// contain it. Its last report then says nothing about the cluster.
-#[must_use]
 pub fn is_off_and_unlisted(view: &HostView, observed: &ObservedCluster) -> bool {
     let lacks_it =
         |config: Config| config.nodes.iter().all(|node| node.name.as_str() != view.hostname);
@@ -120,7 +112,6 @@ pub fn is_off_and_unlisted(view: &HostView, observed: &ObservedCluster) -> bool 
 
 /// Whether a removed machine still has the current authkey. That happens if it died after its
 /// removal from the nodelist and before it could archive its key.
-#[must_use]
 pub fn is_key_lost(observed: &ObservedCluster, config: &Config, in_force: Fingerprint) -> bool {
     let is_listed =
         |view: &HostView| config.nodes.iter().any(|node| node.name.as_str() == view.hostname);
@@ -134,7 +125,6 @@ pub fn is_key_lost(observed: &ObservedCluster, config: &Config, in_force: Finger
 /// A member must have a record of the machine's removal (tombstone). The node's files must list
 /// that member, and list the node itself with its old ID or not at all. A cluster of the same name
 /// that was created on the machine since then does not match.
-#[must_use]
 pub fn has_left(node: &DesiredNode, observed: &ObservedCluster) -> bool {
     let Some(view) = observed.hosts.get(&node.host).filter(|view| view.claim == Claim::Ours) else {
         return false;
@@ -158,7 +148,6 @@ pub fn has_left(node: &DesiredNode, observed: &ObservedCluster) -> bool {
 
 /// Whether any known corosync.conf lists a node of this name. A join that ended before corosync
 /// started leaves a listed host without cluster files, whose vote is expected but missing.
-#[must_use]
 pub fn is_listed(observed: &ObservedCluster, name: &str) -> bool {
     // The files of a dead or removed machine are outdated.
     let in_force = observed.file_in_force().filter(|file| file.text.is_some());

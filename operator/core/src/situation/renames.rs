@@ -40,7 +40,6 @@ pub(crate) enum Progress {
 
 impl<'a, Spec: Copy> Situation<'a, Spec> {
     /// The name under which corosync.conf knows a host. It is the host name, except during a rename.
-    #[must_use]
     pub fn node_name<'v>(self, view: &'v HostView) -> &'v str
     where
         'a: 'v,
@@ -81,7 +80,7 @@ impl<'a, Spec: Copy> Situation<'a, Spec> {
             return None;
         } else if listed == from {
             Progress::OnlyOnHost
-        } else if self.setup.settings.get(host).is_some_and(|settings| settings.is_renaming) {
+        } else if view.settings.as_ref().is_some_and(|settings| settings.is_renaming) {
             Progress::FilesLeft
         } else if !view.is_empty() && !lists_old && !self.peers_with_old_name(host).is_empty() {
             Progress::PeersLeft
@@ -99,8 +98,9 @@ impl<'a, Spec: Copy> Situation<'a, Spec> {
         let own = hosts.get(host).into_iter().flat_map(|view| &view.addresses);
         let own: Vec<IpAddr> = own.map(IpNet::addr).collect();
         let mut peers = Vec::new();
-        for (peer, settings) in &self.setup.settings {
-            let runs = hosts.get(peer).is_some_and(|view| view.connected && view.quorate);
+        for (peer, view) in hosts {
+            let Some(settings) = &view.settings else { continue };
+            let runs = view.connected && view.quorate;
             if peer != host && runs && settings.lists(from, &own) && !settings.lists(to, &own) {
                 peers.push(peer);
             }

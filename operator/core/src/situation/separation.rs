@@ -22,7 +22,6 @@ use crate::situation::observed::{HostView, ObservedCluster};
 /// A host becomes standalone if its spec says so, if the record of its removal (tombstone) shows
 /// that it already left that way, or if the cluster is dissolved. `None` means that it archives its
 /// cluster files instead, is declared dead, or has no cluster files.
-#[must_use]
 pub fn separates(
     desired: &DesiredCluster,
     node: &DesiredNode,
@@ -68,21 +67,18 @@ pub(crate) fn own_ids(view: &HostView) -> BTreeSet<NodeId> {
 
 /// Whether a node that becomes standalone takes this /etc/pve entry with it. That is true for a
 /// storage that only this node uses.
-#[must_use]
 pub fn goes_along(reference: &Reference) -> bool {
     reference.kind == ReferenceKind::Storage && !reference.names_others
 }
 
 /// Whether an entry still matters once its node is out of the nodelist. HA would start the node's
 /// guests a second time. The other entries only name a node that does not exist.
-#[must_use]
 pub fn outlasts_removal(reference: &Reference) -> bool {
     reference.kind == ReferenceKind::HaResource
 }
 
 /// The storages in storage.cfg that this node shares with another node. One with an unknown key or
 /// value counts as shared.
-#[must_use]
 pub fn shared_storages(text: &str, node: &str) -> BTreeSet<String> {
     // Proxmox VE skips a line with a value that it does not know.
     let may_be_used = |storage: &Section<'_>| {
@@ -96,7 +92,6 @@ pub fn shared_storages(text: &str, node: &str) -> BTreeSet<String> {
 }
 
 /// The network storages in storage.cfg that a node uses, by server IP address.
-#[must_use]
 pub fn storage_servers(text: &str, node: &str) -> BTreeMap<IpAddr, String> {
     let used = sections(text).filter(|storage| storage.is_of(node));
     let server = |storage: Section<'_>| {
@@ -107,7 +102,6 @@ pub fn storage_servers(text: &str, node: &str) -> BTreeMap<IpAddr, String> {
 }
 
 /// The entries of `ha/resources.cfg` for these guests.
-#[must_use]
 pub fn ha_resources(text: &str, guests: &BTreeSet<u32>) -> BTreeSet<Reference> {
     let managed = sections(text).filter(|resource| {
         let id = resource.name.split_once(':').map_or(resource.name, |(_, id)| id);

@@ -1,21 +1,18 @@
 //! What the health checks tell the planner.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use crate::ids::{HostName, NodeName};
+use crate::ids::NodeName;
 use crate::reason::code::Code;
 use crate::situation::problem::Problem;
 
 /// The input of the repairs. It exists only if the spec enables them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Symptoms {
     /// The problems that have lasted, without the risks whose repair the spec does not ask for.
     pub problems: Vec<Problem>,
     /// The start of the digest of the corosync.conf that the administrator has chosen.
     pub chosen_config: Option<String>,
-    /// [`super::host_health::HostHealth::newest_guests`] of each host, for a caller that passes no health.
-    pub newest_guests: BTreeMap<HostName, BTreeMap<u32, i64>>,
     /// The IDs of the lost writes that are to replace a conflicting version.
     pub keep_lost: BTreeSet<String>,
     /// The IDs of the lost writes that the administrator gives up.

@@ -18,7 +18,6 @@ impl<'a> Situation<'a> {
     /// A member keeps the name that corosync.conf lists, because only its rename may change that. A
     /// link follows a management address that moves within the link's network, because the host has
     /// two addresses there for a while.
-    #[must_use]
     pub fn interim_spec(self) -> Cow<'a, DesiredCluster> {
         let mut interim = Cow::Borrowed(self.desired);
         for (at, node) in self.desired.nodes.iter().enumerate() {
@@ -50,7 +49,6 @@ impl<'a> Situation<'a> {
 
     /// The leaving hosts: those that are no longer desired, but are still in the current nodelist,
     /// still have cluster files, or have left files in the cluster.
-    #[must_use]
     pub fn leaving(self) -> Vec<DesiredNode> {
         let Self { desired, observed, .. } = self;
         let named: BTreeSet<_> = desired.nodes.iter().map(|node| &node.host).collect();
@@ -88,7 +86,6 @@ impl<Spec: Copy> Situation<'_, Spec> {
     /// A removal itself stops pmxcfs, so it has to be able to resume without the inventory. That is
     /// safe for a stopped or dead member, because the other members check its guests before they remove
     /// it from the nodelist.
-    #[must_use]
     pub fn lacks_inventory(self, view: &HostView) -> bool {
         let observed = self.observed;
         let is_dead = || view.declared_dead().is_some() && self.is_listed(view);

@@ -10,7 +10,6 @@ use crate::situation::observed::{HostView, ObservedCluster};
 const OUTDATED_JOIN_FIXED: ([u32; 3], u32) = ([3, 1, 10], 3);
 
 /// How long the failure of one node stalls the others: the token timeout plus `consensus`.
-#[must_use]
 pub fn stall_millis(config: &Config) -> u64 {
     let token = u64::from(config.token_in_force_millis());
     let consensus = config.totem.consensus_millis.filter(|millis| *millis > 0);
@@ -19,7 +18,6 @@ pub fn stall_millis(config: &Config) -> u64 {
 
 /// Whether these stages leave a member that is declared temporarily off (away) with an outdated
 /// corosync.conf, and its return could get the cluster fenced.
-#[must_use]
 pub fn endangers_return(stages: &[Stage], observed: &ObservedCluster) -> bool {
     let is_away = |view: &&HostView| !view.connected && view.declared_away().is_some();
     let is_running = |view: &&HostView| view.connected && view.running_version.is_some();

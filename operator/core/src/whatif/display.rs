@@ -11,7 +11,6 @@ type Ha = BTreeMap<NodeId, HaState>;
 
 impl Outcome {
     /// Describes which nodes keep quorum, which lose it, and which HA resets. `ha` may be empty.
-    #[must_use]
     pub fn verdict(&self, ha: &Ha) -> String {
         let survivors: Vec<Vec<&str>> = self.quorate().map(Part::quorate_names).collect();
         let mut clauses = match &survivors[..] {

@@ -128,7 +128,6 @@ impl Event {
     }
 
     /// Returns a short label, such as `n1 lost` or `link 0 cut`.
-    #[must_use]
     pub fn called<'a>(&'a self, model: &'a VoteModel) -> impl fmt::Display + 'a {
         Called(self, model)
     }
@@ -166,7 +165,6 @@ impl fmt::Display for Called<'_> {
 }
 
 /// Returns every single failure: each node, each link, and the QNetd host.
-#[must_use]
 pub fn singles(model: &VoteModel) -> Vec<Event> {
     let nodes = model.nodes.iter().filter(|_| model.nodes.len() > 1);
     let nodes = nodes.map(|node| Event::lost([node.id]));
@@ -176,7 +174,6 @@ pub fn singles(model: &VoteModel) -> Vec<Event> {
 }
 
 /// Returns the loss of each pair of nodes, if at least one node remains.
-#[must_use]
 pub fn pairs(model: &VoteModel) -> Vec<Event> {
     let nodes = &model.nodes;
     let first = nodes.iter().enumerate().filter(|_| nodes.len() > 2);

@@ -42,7 +42,6 @@ pub struct Faults {
 
 impl Faults {
     /// Reads the faults from the reports of the [`quorate_partition`].
-    #[must_use]
     pub fn of(model: &VoteModel, partition: &[&HostView]) -> Self {
         let is_member = |id: &NodeId| partition.iter().any(|host| host.members.contains(id));
         let mut faults = Self::default();
@@ -64,7 +63,6 @@ impl Faults {
     }
 
     /// Whether a simulated failure affects a node or the QNetd host that is already down.
-    #[must_use]
     pub fn overlaps(&self, model: &VoteModel, event: &Event) -> bool {
         let lacks_device = self.without_device.len() + self.offline.len() == model.nodes.len();
         !event.lost.is_disjoint(&self.offline) || event.witness_lost && lacks_device
@@ -72,7 +70,6 @@ impl Faults {
 
     /// Combines a simulated failure with the existing faults. The QNetd host counts as lost if any
     /// remaining node lacks its vote.
-    #[must_use]
     pub fn added_to(&self, model: &VoteModel, event: &Event) -> Event {
         let lost = &event.lost | &self.offline;
         let remaining = &model.ids() - &lost;
@@ -105,7 +102,6 @@ impl Faults {
     }
 
     /// Describes each fault.
-    #[must_use]
     pub fn describe(&self, model: &VoteModel) -> Vec<String> {
         let offline = names(model, &self.offline).into_iter();
         let mut lines: Vec<_> = offline.map(|name| format!("{name} is offline")).collect();

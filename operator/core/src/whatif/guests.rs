@@ -38,8 +38,6 @@ pub enum GuestResult {
 impl Outcome {
     /// The guests of the nodes that fail or that HA resets. A node without quorum keeps its guests
     /// running otherwise. `ha` has the state of each node by its name.
-    #[doc(hidden)]
-    #[must_use]
     pub fn affected_guests(
         &self,
         table: &GuestTable,

@@ -36,7 +36,6 @@ pub struct Margin {
 impl Margin {
     /// Predicts how many more nodes may fail. Returns `None` if the running vote counts do not
     /// match the file, for example after `pvecm expected`.
-    #[must_use]
     pub fn of(model: &VoteModel, now: &Standing) -> Option<Self> {
         let is_lost = !now.has_device;
         if !matches_model(model, now) {

@@ -32,14 +32,9 @@ mod tests;
 pub use event::{Asked, Event, Misasked, Side, pairs, singles};
 pub use faults::{Faults, NoBaseline, quorate_partition};
 pub(crate) use guests::guests_of_failed_node;
-#[doc(hidden)]
 pub use guests::{AffectedGuests, GuestResult};
 pub use margin::{Margin, Standing};
 pub use outcome::{Member, Outcome, Part, SplitBrain};
 pub use qdevice::{Algorithm, Device, Preferred};
 pub use unclear::Unclear;
 pub use vote_model::{TieBreaker, VoteModel, Voter};
-
-#[allow(deprecated, reason = "keeps the paths of the first release")]
-#[doc(hidden)]
-pub use crate::compat::Electorate;

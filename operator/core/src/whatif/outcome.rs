@@ -75,14 +75,12 @@ impl Outcome {
     }
 
     /// Whether exactly one partition has quorum, on all of its members.
-    #[must_use]
     pub fn is_survived(&self) -> bool {
         let with_quorum: Vec<_> = self.quorate().collect();
         matches!(with_quorum[..], [part] if part.members.iter().all(|member| member.quorate))
     }
 
     /// Whether two partitions are quorate at once, so that each starts the guests of the other.
-    #[must_use]
     pub fn is_split_brain(&self) -> bool {
         self.quorate().count() > 1
     }
@@ -101,7 +99,6 @@ pub enum SplitBrain {
 
 impl SplitBrain {
     /// Checks every split of the cluster into two partitions.
-    #[must_use]
     pub fn of(model: &VoteModel) -> Self {
         let Some(mut splits) = two_way_splits(model) else { return Self::Unknown };
         // Even if QNetd's choice cannot be predicted, it votes for only one half.
@@ -113,7 +110,6 @@ impl SplitBrain {
 
 impl Part {
     /// Whether any member is quorate.
-    #[must_use]
     pub fn is_quorate(&self) -> bool {
         self.members.iter().any(|member| member.quorate)
     }

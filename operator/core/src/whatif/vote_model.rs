@@ -107,19 +107,16 @@ impl VoteModel {
     }
 
     /// Returns the nodes, sorted by ID.
-    #[must_use]
     pub fn nodes(&self) -> &[Voter] {
         &self.nodes
     }
 
     /// Returns the QDevice, if there is one.
-    #[must_use]
     pub fn device(&self) -> Option<&Device> {
         self.device.as_ref()
     }
 
     /// Returns messages about settings that do not work as the file suggests.
-    #[must_use]
     pub fn notes(&self) -> &[String] {
         &self.notes
     }
@@ -127,7 +124,6 @@ impl VoteModel {
     /// Whether two partitions can be quorate if corosync starts while they are separated.
     ///
     /// [`super::Outcome`] does not cover this, because it starts from a complete running cluster.
-    #[must_use]
     pub const fn splits_at_start(&self) -> bool {
         self.splits_at_start
     }

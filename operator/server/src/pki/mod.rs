@@ -76,7 +76,6 @@ impl std::fmt::Debug for Identity {
 
 impl Identity {
     /// Whether both keys can be parsed, and the certificate belongs to the CA's key.
-    #[must_use]
     pub fn is_valid(&self) -> bool {
         let certified = Certificate::from_pem(&self.ca_certificate)
             .and_then(|certificate| certificate.tbs_certificate.subject_public_key_info.to_der());
@@ -99,19 +98,16 @@ impl Pki {
     }
 
     /// The directory.
-    #[must_use]
     pub fn directory(&self) -> &Path {
         &self.directory
     }
 
     /// The path of a file in the directory.
-    #[must_use]
     pub fn path(&self, name: &str) -> PathBuf {
         self.directory.join(name)
     }
 
     /// Whether [`Self::issue`] has completed at least once.
-    #[must_use]
     pub fn exists(&self) -> bool {
         self.path(MANAGER_KUBECONFIG).exists()
     }
@@ -166,7 +162,6 @@ impl Pki {
     }
 
     /// Whether a certificate expires soon, is not valid yet, or cannot be read.
-    #[must_use]
     pub fn needs_renewal(&self, now: Timestamp) -> bool {
         Authority::ALL.iter().any(|it| self.is_due(it.name(), RENEW_AUTHORITY_DAYS, now))
             || Leaf::ALL.iter().any(|it| self.is_due(it.name(), RENEW_LEAF_DAYS, now))
@@ -202,7 +197,6 @@ impl Pki {
 
     /// Returns the administrator's kubeconfig for this machine. It names the certificates by path,
     /// so it stays valid when they are renewed.
-    #[must_use]
     pub fn local_kubeconfig(&self, url: &str) -> Value {
         let [authority, certificate, key] =
             ["ca.crt", "admin.crt", "admin.key"].map(|name| self.path(name));

@@ -10,9 +10,8 @@ use pvecm_agent::host::encryption::SealingKey;
 use pvecm_agent::host::identity::Identity;
 use pvecm_agent::host::ledger_file::LedgerFile;
 use pvecm_agent::ports::LedgerStore;
-use pvecm_core::change::feature::Feature;
+use pvecm_crds::PveChange;
 use pvecm_crds::host::PveHostStatus;
-use pvecm_crds::{PveChange, PveHost};
 use serde_json::json;
 use tokio::sync::{mpsc, watch};
 
@@ -163,12 +162,7 @@ async fn send(
     at: usize,
     status: &mut watch::Receiver<Option<PveHostStatus>>,
 ) -> bool {
-    let mut body = json!({"status": *status.borrow_and_update()});
-    if let Some(status) = body["status"].as_object_mut()
-        && shared.with(|world| world.hosts[at].has_old_agent)
-    {
-        status.remove("features");
-    }
+    let body = json!({"status": *status.borrow_and_update()});
     let (wait, arrives) = shared.with(|world| draw_request(world, at));
     tokio::time::sleep(Duration::from_millis(wait)).await;
     if !arrives {
@@ -205,7 +199,7 @@ async fn listen(
         }
         let (host, changes) = shared.with(|world| (world.api.host(&name), world.api.changes()));
         if let Some(host) = host.filter(|host| !host_known.iter().any(|h| Arc::ptr_eq(h, host))) {
-            let _ = updates.send(ApiUpdate::Host(Box::new(with_features((*host).clone()))));
+            let _ = updates.send(ApiUpdate::Host(Box::new((*host).clone())));
             host_known = Some(host);
         }
         if !changes_known.as_ref().is_some_and(|known| are_same(known, &changes)) {
@@ -214,16 +208,6 @@ async fn listen(
         }
         notifier.notified().await;
     }
-}
-
-/// Restores the features that were hidden to imitate an old agent. It would otherwise publish them
-/// again and again.
-fn with_features(mut host: PveHost) -> PveHost {
-    let reported = host.status.as_mut().filter(|status| status.agent_version.is_some());
-    if let Some(status) = reported.filter(|status| status.features.is_empty()) {
-        status.features = Feature::ALL.iter().map(|feature| feature.name().to_owned()).collect();
-    }
-    host
 }
 
 /// Whether no `PveChange` was updated. Comparing pointers is enough, because each version is parsed

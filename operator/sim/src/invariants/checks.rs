@@ -135,7 +135,6 @@ impl Checks {
     }
 
     /// Whether the operator planned a configuration that no agent has written.
-    #[must_use]
     pub fn was_never_written(&self, bytes: &[u8]) -> bool {
         let digest = Digest::of(bytes);
         self.planned_by.contains_key(&digest) && !self.landed.contains(&digest)

@@ -159,13 +159,11 @@ impl World {
     }
 
     /// Whether the `Ready` condition is true.
-    #[must_use]
     pub fn is_ready(&self) -> bool {
         self.condition("Ready").0 == "True"
     }
 
     /// The reason of `Stalled`, while it is true.
-    #[must_use]
     pub fn stalled(&self) -> Option<String> {
         let (status, why) = self.condition("Stalled");
         let reason = why.split(':').next().unwrap_or_default();
@@ -181,7 +179,6 @@ impl World {
     }
 
     /// The number of changes with each outcome.
-    #[must_use]
     pub fn outcomes(&self) -> BTreeMap<String, usize> {
         let mut outcomes = BTreeMap::new();
         for (_, change) in self.api.all(Kind::Change) {
@@ -192,7 +189,6 @@ impl World {
     }
 
     /// The `Ready` condition as one line.
-    #[must_use]
     pub fn ready_summary(&self) -> String {
         let (ready, why) = self.condition("Ready");
         format!("{NAMESPACE}/{CLUSTER} Ready={ready} {why}")

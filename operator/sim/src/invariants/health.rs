@@ -96,7 +96,6 @@ impl World {
     }
 
     /// The problems in the cluster's status, without the risks.
-    #[must_use]
     pub fn listed_faults(&self) -> Vec<Value> {
         self.cluster_status("problems").filter(|it| it["severity"] != "Risk").cloned().collect()
     }

@@ -69,7 +69,6 @@ pub struct Stages {
 }
 
 /// The digest of a configuration in a plan.
-#[must_use]
 pub fn digest_of(text: &Value) -> Option<Digest> {
     text["digest"].as_str().and_then(|hex| hex.parse().ok())
 }
@@ -132,7 +131,6 @@ impl KnownStage {
     }
 
     /// The hosts that have recorded it as confirmed.
-    #[must_use]
     pub fn confirmed_by(&self) -> Vec<usize> {
         let confirmed = self.phases.iter().filter(|(_, phase)| **phase == Phase::Confirmed);
         confirmed.map(|(at, _)| *at).collect()
@@ -165,7 +163,6 @@ impl Stages {
 
     /// Whether this host writes this file for a repair. After an etcd restore, a repair can have the
     /// bytes of a file that a lost stage never wrote.
-    #[must_use]
     pub fn is_restore(&self, at: usize, digest: Digest) -> bool {
         let mut all = self.known.values().chain(self.lost.iter().map(|(_, stage)| stage));
         all.any(|stage| {
@@ -175,7 +172,6 @@ impl Stages {
 
     /// The change in which this host is joining with this file. A change that resumes a join has
     /// the file of the interrupted one.
-    #[must_use]
     pub fn joins_with(&self, at: usize, digest: Digest) -> Option<u64> {
         let is_joining = |stage: &KnownStage| {
             stage.joining.contains(&at) && stage.phases.get(&at) == Some(&Phase::Going)
@@ -220,27 +216,23 @@ impl Stages {
     }
 
     /// Whether this is the rollback configuration of a quorum recovery.
-    #[must_use]
     pub fn ends_recovery(&self, digest: Digest) -> bool {
         let mut stages = self.known.values().filter(|stage| !stage.rescues);
         stages.any(|stage| stage.risk == Some(Risk::Recovery) && stage.back == Some(digest))
     }
 
     /// The nodes that this configuration removes from the nodelist.
-    #[must_use]
     pub fn removed_nodes(&self, digest: Digest) -> Vec<RemovedNode> {
         let stages = self.known.values().filter(|stage| stage.digest == Some(digest));
         stages.flat_map(|stage| stage.removes.clone()).collect()
     }
 
     /// Whether all hosts must reach the same outcome of a stage.
-    #[must_use]
     pub fn is_together(&self, key: StageKey) -> bool {
         self.known.get(&key).is_none_or(|stage| !stage.group.is_empty())
     }
 
     /// The nodes that a change removes from the nodelist.
-    #[must_use]
     pub fn removed_by(&self, change: u64) -> Vec<RemovedNode> {
         let stages = self.known.range((change, 0)..=(change, u32::MAX));
         stages.flat_map(|(_, stage)| stage.removes.clone()).collect()
@@ -269,13 +261,11 @@ impl Stages {
     }
 
     /// Whether dead hosts have kept the others from deciding some stage.
-    #[must_use]
     pub fn has_undecidable(&self) -> bool {
         self.known.values().any(|stage| stage.is_undecidable)
     }
 
     /// The stage that writes this configuration.
-    #[must_use]
     pub fn writing(&self, digest: Digest) -> Option<&KnownStage> {
         self.known.values().rev().find(|stage| stage.writes() && stage.digest == Some(digest))
     }

@@ -19,7 +19,6 @@ pub struct Votes {
 
 impl Votes {
     /// Creates an empty count.
-    #[must_use]
     pub const fn new(voters: usize) -> Self {
         Self { voters, begin: BTreeMap::new(), stay: BTreeMap::new(), refused: false }
     }
@@ -29,25 +28,21 @@ impl Votes {
     }
 
     /// Whether the agents have agreed to start the stage.
-    #[must_use]
     pub fn begins(&self) -> bool {
         2 * Self::count(&self.begin, true) > self.voters
     }
 
     /// Whether the stage is aborted.
-    #[must_use]
     pub fn never_begins(&self) -> bool {
         self.refused || 2 * Self::count(&self.begin, false) >= self.voters
     }
 
     /// Whether the agents have agreed to commit the stage.
-    #[must_use]
     pub fn stays(&self) -> bool {
         2 * Self::count(&self.stay, true) > self.voters
     }
 
     /// Whether the agents have decided against committing the stage, so that it is rolled back.
-    #[must_use]
     pub fn rolls_back(&self) -> bool {
         2 * Self::count(&self.stay, false) >= self.voters
     }

@@ -33,7 +33,6 @@ pub struct AgentProcess {
 
 impl AgentProcess {
     /// Creates a simulated process that is not yet connected to corosync.
-    #[must_use]
     pub fn new(pid: u64, events: UnboundedSender<CorosyncEvent>) -> Self {
         Self { pid, connected: false, events, tasks: Vec::new() }
     }
@@ -54,7 +53,6 @@ impl AgentProcess {
 
 impl World {
     /// Whether this simulated agent or boot check process is still running.
-    #[must_use]
     pub fn is_running(&self, at: usize, pid: u64) -> bool {
         let host = &self.hosts[at];
         host.boot_check == Some(pid) || host.agent.as_ref().is_some_and(|agent| agent.pid == pid)
@@ -96,7 +94,6 @@ impl World {
     }
 
     /// Whether this simulated operator process is still running.
-    #[must_use]
     pub fn operates(&self, index: usize, pid: u64) -> bool {
         self.operators[index].as_ref().is_some_and(|operator| operator.pid == pid)
     }

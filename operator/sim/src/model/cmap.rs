@@ -32,7 +32,6 @@ pub struct Cmap {
 
 impl Cmap {
     /// The keys from the file, and the effective runtime values.
-    #[must_use]
     pub const fn values(&self) -> &Values {
         &self.values
     }
@@ -73,7 +72,6 @@ impl Cmap {
     }
 
     /// All keys, as the agent reads them.
-    #[must_use]
     pub fn shown(&self) -> Arc<Values> {
         self.shown.get_or_init(|| Arc::new(self.put_together())).clone()
     }

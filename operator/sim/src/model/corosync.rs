@@ -60,13 +60,11 @@ pub struct Daemon {
 
 impl Daemon {
     /// The running configuration, parsed into its Rust type.
-    #[must_use]
     pub fn config(&self) -> Option<&Config> {
         self.running.config()
     }
 
     /// The running `config_version`.
-    #[must_use]
     pub fn version(&self) -> u64 {
         self.running.version
     }

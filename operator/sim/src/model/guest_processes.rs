@@ -7,7 +7,6 @@ use super::World;
 
 impl World {
     /// The name of the directory of host `of`, in the database of host `at`.
-    #[must_use]
     pub fn directory_name(&self, at: usize, of: usize) -> &str {
         self.hosts[at].db.renamed.get(&of).unwrap_or(&self.hosts[of].name)
     }
@@ -44,7 +43,6 @@ impl World {
     }
 
     /// The hosts on which a guest runs.
-    #[must_use]
     pub fn hosts_running(&self, id: u32) -> Vec<usize> {
         (0..self.hosts.len()).filter(|at| self.hosts[*at].running_guests.contains(&id)).collect()
     }

@@ -139,8 +139,6 @@ pub struct Host {
     pub renames: bool,
     /// The running agent.
     pub agent: Option<AgentProcess>,
-    /// Whether the operator sees its agent as one without features.
-    pub has_old_agent: bool,
     /// Whether the agent is cut off from the API server.
     pub api_cut: bool,
     /// The time of its last heartbeat.
@@ -153,7 +151,6 @@ pub struct Host {
 
 impl Host {
     /// Creates a running standalone host.
-    #[must_use]
     pub fn new(at: usize, networks: u8) -> Self {
         let address_on = |network: u8| (network, format!("10.0.{network}.{}", at + 1));
         Self {
@@ -202,7 +199,6 @@ impl Host {
             noted_lock: None,
             renames: false,
             agent: None,
-            has_old_agent: false,
             api_cut: false,
             last_heartbeat: 0,
             connected_since: 0,
@@ -211,19 +207,16 @@ impl Host {
     }
 
     /// Whether a node of this name is this host, before or after its rename.
-    #[must_use]
     pub fn is_node(&self, name: &str) -> bool {
         self.name == name || self.settings.new_name.as_deref() == Some(name)
     }
 
     /// The network of one of this host's addresses.
-    #[must_use]
     pub fn network_of(&self, address: &str) -> Option<u8> {
         self.addresses.iter().find(|(_, own)| own.as_str() == address).map(|(network, _)| *network)
     }
 
     /// The address of a name in its /etc/hosts, or else in DNS. Only runs that change addresses have that file.
-    #[must_use]
     pub fn resolve(&self, name: &str) -> Option<IpAddr> {
         let text = std::str::from_utf8(self.disk.get(&DiskFile::Hosts)?).ok()?;
         let listed = text.lines().find_map(|line| {
@@ -234,40 +227,34 @@ impl Host {
     }
 
     /// pmxcfs does not start otherwise. Only a host edit can break that.
-    #[must_use]
     pub fn resolves_itself(&self) -> bool {
         !self.settings.allows_edits || self.resolve(&self.hostname).is_some()
     }
 
     /// Whether the boot check blocks corosync's start. A different corosync.conf on disk lifts the
     /// block.
-    #[must_use]
     pub fn is_blocked(&self) -> bool {
         let disk = self.disk.get(&DiskFile::Conf);
         self.held.as_ref().is_some_and(|(file, _)| disk == Some(file))
     }
 
     /// Whether the administrator has declared this host dead.
-    #[must_use]
     pub fn is_declared_dead(&self) -> bool {
         self.declaration.is_some_and(|declaration| declaration.dead)
     }
 
     /// Whether corosync reports this host as quorate.
-    #[must_use]
     pub fn quorate(&self) -> bool {
         self.daemon.as_ref().is_some_and(|daemon| daemon.quorate)
     }
 
     /// Whether corosync runs a file that does not list this host.
-    #[must_use]
     pub fn runs_without_itself(&self) -> bool {
         let own = self.daemon.as_ref().and_then(|daemon| Some((daemon.config()?, daemon.id)));
         own.is_some_and(|(config, id)| config.node(id).is_none())
     }
 
     /// Whether /etc/pve accepts writes now.
-    #[must_use]
     pub fn writable(&self) -> bool {
         match self.mode {
             Mode::Down => false,

@@ -124,14 +124,12 @@ impl World {
     }
 
     /// Whether two daemons reach each other by any link.
-    #[must_use]
     pub fn reaches(&self, a: usize, b: usize) -> bool {
         a == b || self.between(a, b).any(|link| link.up)
     }
 
     /// Whether packets between two daemons get through right now. Unlike [`Self::reaches`], this
     /// excludes a link that was just cut but is still reported as connected.
-    #[must_use]
     pub fn passes(&self, a: usize, b: usize) -> bool {
         a == b || self.between(a, b).any(|link| link.up && link.wanted)
     }
@@ -144,7 +142,6 @@ impl World {
     }
 
     /// One link between two hosts.
-    #[must_use]
     pub fn link(&self, a: usize, b: usize, link: u8) -> Option<&Link> {
         self.links.get(&(a.min(b), a.max(b), link))
     }

@@ -125,7 +125,6 @@ impl std::fmt::Debug for World {
 }
 
 /// Creates a single-threaded runtime whose clock advances only when all tasks wait.
-#[must_use]
 pub fn runtime() -> Runtime {
     tokio::runtime::Builder::new_current_thread()
         .enable_time()
@@ -140,7 +139,6 @@ pub struct Shared(Arc<Mutex<World>>);
 
 impl Shared {
     /// Creates a world. Must be called inside a [`runtime`].
-    #[must_use]
     pub fn new(seed: u64, rates: Rates, trace: Trace) -> Self {
         Self(Arc::new(Mutex::new(World {
             rng: Rng::new(seed),
@@ -206,14 +204,12 @@ impl Shared {
 
 impl World {
     /// Milliseconds since the start.
-    #[must_use]
     pub fn now(&self) -> u64 {
         u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
     /// The simulated wall clock. The real one would make it nondeterministic whether two conditions
     /// change in the same second.
-    #[must_use]
     pub fn time(&self) -> Timestamp {
         let millis = i64::try_from(self.now()).unwrap_or(i64::MAX);
         Timestamp::from_millisecond(millis).unwrap_or_default()
@@ -240,7 +236,6 @@ impl World {
     }
 
     /// Whether a task is in a busy loop, which would stop the virtual clock forever.
-    #[must_use]
     pub const fn is_livelocked(&self) -> bool {
         const MANY: u32 = 5_000;
         self.moment.1 > MANY

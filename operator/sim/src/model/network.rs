@@ -12,7 +12,6 @@ pub struct Network {
 
 impl Network {
     /// Whether two hosts reach each other on a network.
-    #[must_use]
     pub fn connects(&self, network: u8, a: usize, b: usize) -> bool {
         !self.cut.contains(&(network, a.min(b), a.max(b)))
     }

@@ -24,7 +24,6 @@ pub struct Parsed {
 
 impl Parsed {
     /// Parses a file.
-    #[must_use]
     pub fn read(bytes: &[u8]) -> Self {
         let document = Document::parse(bytes);
         let config = Config::read(&document).map_err(|why| why.to_string());
@@ -43,14 +42,12 @@ impl Parsed {
     }
 
     /// The parsed configuration, if corosync accepts the file.
-    #[must_use]
     pub fn config(&self) -> Option<&Config> {
         self.config.as_ref().ok()
     }
 
     /// The effective token timeout. Only nodes with a `ring0_addr` are counted
     /// (facts/corosync.md 6.2).
-    #[must_use]
     pub fn token(&self) -> u64 {
         let number = |key: &str, default| {
             self.values.get(key).and_then(|text| text.parse().ok()).unwrap_or(default)
@@ -61,7 +58,6 @@ impl Parsed {
     }
 
     /// The ports of the links. An open link keeps its port (facts/corosync.md 5.3).
-    #[must_use]
     pub fn ports(&self, open: &BTreeMap<u8, String>) -> BTreeMap<u8, String> {
         let links = self.config().map(Config::links).unwrap_or_default();
         let port = |link: pvecm_core::ids::LinkNumber| {
@@ -75,7 +71,6 @@ impl Parsed {
     }
 
     /// The encryption settings, which must match on both ends of a link.
-    #[must_use]
     pub fn crypto(&self) -> [Option<&String>; 3] {
         ["totem.secauth", "totem.crypto_cipher", "totem.crypto_hash"]
             .map(|key| self.values.get(key))
@@ -84,7 +79,6 @@ impl Parsed {
 
 /// Returns the file with the running transport, because a reload ignores a change of that key
 /// (facts/corosync.md 5.6).
-#[must_use]
 pub fn with_transport(bytes: &[u8], running: Option<&str>) -> Vec<u8> {
     let own = |line: &str| line.trim_start().starts_with("transport:");
     let lines = String::from_utf8_lossy(bytes).into_owned();

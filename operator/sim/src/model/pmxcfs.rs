@@ -54,7 +54,6 @@ pub enum RemovedNodeAccess {
 
 impl Db {
     /// Whether this host accepts the SSH query of a node's boot check.
-    #[must_use]
     pub fn answers(&self, node: &str) -> bool {
         self.removed_nodes.get(node) != Some(&RemovedNodeAccess::Unknown)
     }
@@ -102,7 +101,6 @@ impl World {
     }
 
     /// The members of this host's ring whose pmxcfs runs in cluster mode.
-    #[must_use]
     pub fn cluster_members(&self, at: usize) -> Vec<usize> {
         let Some(daemon) = &self.hosts[at].daemon else { return Vec::new() };
         let here = |other: &usize| {
@@ -125,7 +123,6 @@ impl World {
     }
 
     /// Whether a write on this host succeeds now and overtakes no earlier write.
-    #[must_use]
     pub fn can_commit(&self, at: usize) -> bool {
         let is_current = |other: &usize| self.hosts[*other].behind == 0;
         self.hosts[at].writable()
@@ -257,7 +254,6 @@ impl World {
     }
 
     /// Whether an unexpired lock exists.
-    #[must_use]
     pub fn is_locked(&self, at: usize) -> bool {
         self.hosts[at].db.lock.is_some_and(|lock| self.now() < lock.renewed + LOCK_ENDS_MS)
     }
@@ -288,7 +284,6 @@ impl World {
     }
 
     /// Whether an earlier agent process on this host leaked the lock.
-    #[must_use]
     pub fn owes_lock(&self, at: usize) -> bool {
         let host = &self.hosts[at];
         let is_noted = host.db.lock.is_some_and(|lock| host.noted_lock == Some(lock.inode));
@@ -365,7 +360,6 @@ impl World {
     }
 
     /// Whether writes block, because the ring is broken or pmxcfs is stalled in cluster mode.
-    #[must_use]
     pub fn is_stuck(&self, at: usize) -> bool {
         let host = &self.hosts[at];
         host.mode == Mode::Cluster && (host.behind > 0 || self.is_broken(at))
@@ -373,7 +367,6 @@ impl World {
 }
 
 /// The error that pmxcfs returns without quorum (`EACCES`).
-#[must_use]
 pub fn denied() -> std::io::Error {
     std::io::Error::from_raw_os_error(13)
 }

@@ -18,13 +18,11 @@ use crate::invariants::causes::Cause;
 const NETWORK: u8 = 3;
 
 /// The address of a host on the network between the nodes and QNetd.
-#[must_use]
 pub fn qnetd_network_address(at: usize) -> String {
     format!("10.0.{NETWORK}.{}", at + 1)
 }
 
 /// The votes of a configuration's QDevice, which are expected whether it votes or not.
-#[must_use]
 pub fn device_votes(config: &Config) -> u32 {
     let Some(device) = &config.quorum.device else { return 0 };
     let of_nodes = || config.nodes.iter().map(Node::votes).sum::<u32>().saturating_sub(1);
@@ -67,7 +65,6 @@ pub struct Qnetd {
 
 impl Daemon {
     /// The QDevice as votequorum shows it.
-    #[must_use]
     pub fn device(&self) -> DeviceState {
         self.qdevice.as_ref().map_or_else(DeviceState::default, |qdevice| DeviceState {
             registered: true,
@@ -80,13 +77,11 @@ impl Daemon {
 
 impl Host {
     /// Whether corosync on this host counts the vote of the QDevice.
-    #[must_use]
     pub fn has_device_vote(&self) -> bool {
         self.qdevice().is_some_and(|qdevice| qdevice.has_vote)
     }
 
     /// Whether corosync-qdevice on this host is connected to QNetd.
-    #[must_use]
     pub fn is_connected_to_qnetd(&self) -> bool {
         self.qdevice().is_some_and(|qdevice| qdevice.connected)
     }
@@ -98,13 +93,11 @@ impl Host {
 
 impl World {
     /// The index of the witness, which is the last host.
-    #[must_use]
     pub fn witness(&self) -> Option<usize> {
         self.hosts.last()?.qnetd.as_ref().map(|_| self.hosts.len() - 1)
     }
 
     /// The running QNetd, if a host reaches it.
-    #[must_use]
     pub fn qnetd_from(&self, at: usize) -> Option<&Qnetd> {
         let witness =
             self.witness().filter(|witness| self.network.connects(NETWORK, at, *witness))?;

@@ -209,7 +209,6 @@ impl World {
 
     /// Whether the token cannot circulate in this host's ring, because a member is gone or
     /// unreachable.
-    #[must_use]
     pub fn is_broken(&self, at: usize) -> bool {
         let Some(daemon) = &self.hosts[at].daemon else { return true };
         let members = &daemon.members;
@@ -251,7 +250,6 @@ impl World {
     ///
     /// If the expected votes were lowered, the highest value in the ring applies. A joining host
     /// with the original value therefore raises them again (facts/corosync.md 9.2).
-    #[must_use]
     pub fn votes(&self, at: usize) -> Option<(u32, u32, u32)> {
         let daemon = self.hosts[at].daemon.as_ref()?;
         let config = daemon.config()?;

@@ -34,7 +34,6 @@ impl Host {
     }
 
     /// What a boot would make of the files, read without the product's parser.
-    #[must_use]
     pub fn configured(&self) -> (Vec<(String, IpAddr)>, Option<IpAddr>) {
         let texts = [INTERFACES, OWN_INTERFACES]
             .into_iter()
@@ -65,7 +64,6 @@ impl Host {
     }
 
     /// Whether its gateway is a router in one of its networks.
-    #[must_use]
     pub fn is_routed(&self) -> bool {
         self.settings.gateway.is_some_and(|ip| {
             last_byte(ip) == ROUTER && self.addresses.contains_key(&network_of(ip))
@@ -85,7 +83,6 @@ fn network_of(address: IpAddr) -> u8 {
 }
 
 /// The host part of an address.
-#[must_use]
 pub fn last_byte(address: IpAddr) -> u8 {
     bytes(address)[3]
 }

@@ -21,7 +21,6 @@ pub struct Stall {
 
 impl World {
     /// Whether a source gives no answer.
-    #[must_use]
     pub fn hangs(&self, at: usize, source: Source) -> bool {
         let host = &self.hosts[at];
         match source {

@@ -50,7 +50,6 @@ pub struct Declaration {
 
 impl Declaration {
     /// Whether the host counts as dead at the time `now`.
-    #[must_use]
     pub fn is_dead_at(self, now: u64) -> bool {
         self.dead && self.until.is_none_or(|until| now < until)
     }
@@ -71,7 +70,6 @@ impl Scenario {
 
     /// Limits a run with a scenario to 3 to 5 hosts. In a large cluster one absent host would not
     /// matter, and returning hosts join one at a time.
-    #[must_use]
     pub fn hosts(self, drawn: usize) -> usize {
         match self {
             Self::None => drawn,
@@ -82,7 +80,6 @@ impl Scenario {
     }
 
     /// Whether hosts become standalone in this scenario.
-    #[must_use]
     pub const fn separates(self) -> bool {
         matches!(self, Self::Separation | Self::Dissolution)
     }

@@ -64,10 +64,7 @@ const FAULTS: [(&str, Fault, bool); 16] = [
 pub async fn play(shared: &Shared, desired: &DesiredSpec) {
     for round in 0..2 {
         let is_due = |world: &mut World| {
-            world.features.has(Feature::BadEdits)
-                && !world.features.has(Feature::OldAgents)
-                && !world.ends
-                && world.checks.broken.is_none()
+            world.features.has(Feature::BadEdits) && !world.ends && world.checks.broken.is_none()
         };
         if shared.with(is_due) {
             inject_and_wait(shared, desired, round == 1).await;

@@ -87,9 +87,7 @@ async fn meet(shared: &Shared, alone: usize, members: &[usize]) {
 impl World {
     fn draw_divergence(&mut self, members: &[usize]) -> Option<(usize, bool)> {
         // HA would start the guests of the other side, or reset a host in local mode.
-        let is_due = self.features.has(Feature::Divergence)
-            && !self.features.has(Feature::OldAgents)
-            && !self.features.has(Feature::Ha);
+        let is_due = self.features.has(Feature::Divergence) && !self.features.has(Feature::Ha);
         if !is_due || self.ends || self.checks.broken.is_some() || members.len() < 2 {
             return None;
         }

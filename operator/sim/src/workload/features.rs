@@ -25,8 +25,6 @@ pub enum Feature {
     Delnode,
     /// The first spec names several hosts, which form the cluster while faults happen.
     Formation,
-    /// One agent is too old to form a cluster in one change. Implies [`Self::Formation`].
-    OldAgents,
     /// After convergence, the administrator damages corosync.conf or locks a node out.
     BadEdits,
     /// After convergence, every link fails, and the administrator adds another one.
@@ -47,7 +45,7 @@ pub enum Feature {
 
 /// Each feature with its command-line name and its chance in a thousand. Those without a chance
 /// are drawn by [`World::choose_features`] and [`World::choose_formation`].
-const ALL: [(Feature, &str, u64); 16] = [
+const ALL: [(Feature, &str, u64); 15] = [
     (Feature::Ha, "ha", 330),
     (Feature::Qdevice, "qdevice", 300),
     (Feature::Guests, "guests", 250),
@@ -55,7 +53,6 @@ const ALL: [(Feature, &str, u64); 16] = [
     (Feature::Typos, "typos", 200),
     (Feature::Delnode, "delnode", 250),
     (Feature::Formation, "formation", 0),
-    (Feature::OldAgents, "old-agents", 0),
     (Feature::BadEdits, "edits", 0),
     (Feature::Rescue, "rescue", 0),
     (Feature::Imports, "imports", 0),
@@ -75,7 +72,6 @@ impl Features {
     pub const NONE: Self = Self(0);
 
     /// Whether the set contains a feature.
-    #[must_use]
     pub const fn has(self, feature: Feature) -> bool {
         self.0 & (1 << feature as u8) != 0
     }
@@ -117,14 +113,11 @@ impl Features {
         if self.has(Feature::Delnode) {
             self = self.with(Feature::Guests).with(Feature::Restarts);
         }
-        if self.has(Feature::OldAgents) || scenario.separates() {
+        if scenario.separates() {
             self = self.without(Feature::Imports);
         }
         if self.has(Feature::Ha) || self.has(Feature::Imports) {
             self = self.with(Feature::Guests);
-        }
-        if self.has(Feature::OldAgents) {
-            self = self.with(Feature::Formation);
         }
         // These scenarios create and check their own guests.
         if scenario.separates() {
@@ -178,9 +171,6 @@ impl World {
     pub fn choose_formation(&mut self) {
         if self.feature_rng.chance(800) {
             self.features = self.features.with(Feature::Formation);
-            if self.feature_rng.chance(200) && !self.features.has(Feature::Imports) {
-                self.features = self.features.with(Feature::OldAgents);
-            }
         }
     }
 

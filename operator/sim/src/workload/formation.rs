@@ -21,11 +21,6 @@ impl World {
         if !self.scenario.separates() {
             self.create_guest(0);
         }
-        if self.features.has(Feature::OldAgents) {
-            let at = self.feature_rng.index(nodes);
-            self.hosts[at].has_old_agent = true;
-            self.record("old agent", at);
-        }
         self.apply_spec(desired);
         self.rates = rates;
         if rates.hosts > 0 {
@@ -78,7 +73,6 @@ impl World {
 
     /// Whether a host is in the stage that starts a new cluster. Until that is committed, a
     /// rollback may dissolve the cluster.
-    #[must_use]
     pub fn is_forming(&self, at: usize) -> bool {
         let ledger = self.hosts[at].ledger.as_ref();
         let ledger = ledger.and_then(|bytes| serde_json::from_slice::<Ledger>(bytes).ok());

@@ -73,7 +73,7 @@ impl World {
     /// Prepares the members and draws the edit, if the run has one.
     fn draw_host_edit(&mut self, members: &[usize]) -> Option<Edit> {
         // The models of these features know a host by its first name and its first addresses.
-        let conflicts = [Feature::Qdevice, Feature::Imports, Feature::OldAgents];
+        let conflicts = [Feature::Qdevice, Feature::Imports];
         // The HA guests of a node need another one during its rename.
         let is_due = self.features.has(Feature::HostEdits)
             && !conflicts.iter().any(|it| self.features.has(*it))
@@ -152,7 +152,6 @@ impl World {
     }
 
     /// Invariant: the kernel has what the next boot would give it, and nothing of the old state is left.
-    #[must_use]
     pub fn host_fault(
         &self,
         at: usize,

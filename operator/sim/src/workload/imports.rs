@@ -123,7 +123,6 @@ impl World {
     }
 
     /// Reads a file of an import in a host's /etc/pve.
-    #[must_use]
     pub fn guest_file(&self, at: usize, file: ImportFile) -> Option<Vec<u8>> {
         let db = &self.hosts[at].db;
         let Some(id) = file.guest() else { return db.guest_files.get(&file).cloned() };

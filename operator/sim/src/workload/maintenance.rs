@@ -96,8 +96,7 @@ async fn wait_for(shared: &Shared, is_so: impl Fn(&World) -> bool) -> bool {
 
 impl World {
     fn draw_maintained(&mut self, members: &[usize]) -> Option<(usize, usize)> {
-        let is_due =
-            self.features.has(Feature::Maintenance) && !self.features.has(Feature::OldAgents);
+        let is_due = self.features.has(Feature::Maintenance);
         if !is_due || self.ends || self.checks.broken.is_some() || members.len() < 2 {
             return None;
         }

@@ -45,8 +45,7 @@ pub async fn play(shared: &Shared, desired: &mut DesiredSpec) {
 impl World {
     /// Network 0 stays, because the hosts' names resolve to it.
     fn draw_moved_link(&mut self, desired: &DesiredSpec) -> Option<u8> {
-        let is_due =
-            self.features.has(Feature::MovedLink) && !self.features.has(Feature::OldAgents);
+        let is_due = self.features.has(Feature::MovedLink);
         if !is_due || self.ends || self.checks.broken.is_some() || desired.nodes.len() < 2 {
             return None;
         }

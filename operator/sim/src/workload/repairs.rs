@@ -130,7 +130,7 @@ impl World {
         desired: &DesiredSpec,
         members: &[usize],
     ) -> Option<(usize, (&'static str, Fault, bool))> {
-        let is_due = self.features.has(Feature::Repairs) && !self.features.has(Feature::OldAgents);
+        let is_due = self.features.has(Feature::Repairs);
         if !is_due || self.ends || self.checks.broken.is_some() || members.len() < 2 {
             return None;
         }

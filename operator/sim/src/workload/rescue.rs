@@ -16,10 +16,7 @@ const RESCUE_MS: u64 = 5_000;
 /// until the cluster matches it again.
 pub async fn play(shared: &Shared, desired: &mut DesiredSpec) {
     let is_due = |world: &mut World| {
-        world.features.has(Feature::Rescue)
-            && !world.features.has(Feature::OldAgents)
-            && !world.ends
-            && world.checks.broken.is_none()
+        world.features.has(Feature::Rescue) && !world.ends && world.checks.broken.is_none()
     };
     let used: BTreeSet<u8> = desired.links.values().map(|link| link.network).collect();
     let network = (0..desired.networks).find(|network| !used.contains(network));

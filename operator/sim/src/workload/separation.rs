@@ -41,7 +41,6 @@ pub async fn dissolve(shared: Shared) {
 
 impl World {
     /// The contents of storage.cfg, if there is a shared storage.
-    #[must_use]
     pub fn storages(&self) -> Option<Vec<u8>> {
         let text = format!("nfs: {STORAGE}\n\tserver 10.0.9.9\n\texport /backup\n");
         self.has_shared_storage.then(|| text.into_bytes())
@@ -114,7 +113,6 @@ impl World {
     }
 
     /// Whether a change has no outcome yet.
-    #[must_use]
     pub fn has_open_change(&self) -> bool {
         let mut changes = self.api.all(Kind::Change);
         changes.any(|(_, change)| change.value["status"]["outcome"].is_null())

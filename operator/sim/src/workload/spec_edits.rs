@@ -107,7 +107,6 @@ impl DesiredSpec {
     }
 
     /// The spec as JSON.
-    #[must_use]
     pub fn spec(&self) -> Value {
         let nodes: Vec<Value> = self
             .nodes

@@ -31,7 +31,6 @@ const ROOTS: [&str; 2] = ["operator/core/src/lib.rs", "operator/model/src/main.r
 /// The code that is appended to their copies.
 const SWITCH: &str = r#"
 /// Whether this mutation is enabled.
-#[must_use]
 pub fn planted(number: u32) -> bool {
     static AWAKE: std::sync::OnceLock<Option<u32>> = std::sync::OnceLock::new();
     let read = || std::env::var("PVECM_PLANTED").ok().and_then(|text| text.parse().ok());

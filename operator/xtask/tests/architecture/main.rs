@@ -87,8 +87,8 @@ const IMPURE_NAMES: &[&str] = &[
     "println!",
 ];
 
-/// The released public signatures with a `Result<_, String>`, which must stay as they are.
-const RELEASED_STRING_RESULTS: &[&str] = &[
+/// The items that may have a `Result<_, String>`.
+const STRING_RESULTS: &[&str] = &[
     "operator/core: pve::datacenter::lines::DatacenterView",
     "operator/core: protocol::event::Event",
     "operator/core: pve::references::without",
@@ -136,7 +136,8 @@ fn assert_none(problem: &str, findings: impl IntoIterator<Item = String>) {
 /// has all rules that need them. Each has a thread, so that a broken rule does not hide the others.
 #[test]
 fn the_sources_follow_the_rules() {
-    let rules: [fn(); 11] = [
+    let rules: [fn(); 12] = [
+        no_code_is_kept_for_old_programs,
         modules_have_no_import_cycles,
         the_layers_of_the_agent_depend_one_way,
         a_guard_uses_no_planner,
@@ -197,11 +198,10 @@ fn a_guard_uses_no_planner() {
     assert_none("a guard derives its own view", forbidden.map(ToString::to_string));
 }
 
-/// The core's top-level modules, without `compat`.
+/// The core's top-level modules.
 fn parts_of_the_core() -> BTreeSet<&'static str> {
     let paths = CRATES["operator/core"][0].0.keys();
-    let parts = paths.filter_map(|path| path.first().map(String::as_str));
-    parts.filter(|part| *part != "compat").collect()
+    paths.filter_map(|path| path.first().map(String::as_str)).collect()
 }
 
 fn the_core_has_few_parts_with_distinct_names() {
@@ -234,8 +234,7 @@ fn assert_shown_from_the_bottom_up(heading: &str, directory: &str) -> Vec<String
 }
 
 fn the_architecture_page_shows_the_parts_of_the_core_from_the_bottom_up() {
-    let shown = assert_shown_from_the_bottom_up("The core", "operator/core");
-    assert_eq!(shown.last().map(String::as_str), Some("compat"));
+    assert_shown_from_the_bottom_up("The core", "operator/core");
 }
 
 fn the_plugin_has_ten_parts_at_most_which_the_architecture_page_shows() {
@@ -289,6 +288,12 @@ fn files_with(directory: &str, texts: &[&str]) -> Vec<String> {
         texts.iter().any(|text| code.contains(text))
     };
     CRATES[directory][0].0.keys().filter(has_text).map(|module| name(module)).collect()
+}
+
+fn no_code_is_kept_for_old_programs() {
+    let marks = ["#[deprecated", "#[doc(hidden)]", "#[non_exhaustive]", "mod compat;"];
+    let found = SHIPPED.iter().flat_map(|directory| files_with(directory, &marks));
+    assert_none("Rust items are no public interface, so change them freely", found);
 }
 
 fn one_module_of_the_agent_writes_corosync_conf() {
@@ -349,7 +354,7 @@ fn errors_are_not_strings() {
         });
         items.collect()
     });
-    let released: BTreeSet<_> = RELEASED_STRING_RESULTS.iter().map(ToString::to_string).collect();
-    assert_none("use an error enum", found.difference(&released).cloned());
-    assert_none("these released signatures changed", released.difference(&found).cloned());
+    let allowed: BTreeSet<_> = STRING_RESULTS.iter().map(ToString::to_string).collect();
+    assert_none("use an error enum", found.difference(&allowed).cloned());
+    assert_none("remove these from STRING_RESULTS", allowed.difference(&found).cloned());
 }

@@ -73,14 +73,16 @@ impl ModuleTree {
         Ok(())
     }
 
-    /// All uses of items across modules. A re-exported item counts for the module that defines it.
+    /// All uses of items across modules. A re-exported item counts for the module that defines it. A
+    /// re-export is a use too, unless a module offers an item of its own children.
     pub fn dependencies(&self) -> BTreeSet<Dependency> {
         let mut all = BTreeSet::new();
         for (from, module) in &self.0 {
-            let imports = module.imports.iter().filter(|import| !import.is_reexport);
-            for path in imports.map(|import| &import.path).chain(&module.paths) {
+            let imported = module.imports.iter().map(|import| (&import.path, import.is_reexport));
+            for (path, is_reexport) in imported.chain(module.paths.iter().map(|it| (it, false))) {
                 if let Some(Target::Item(to, item)) = self.resolve(from, path, MAX_DEPTH)
                     && to != *from
+                    && !(is_reexport && to.starts_with(from))
                 {
                     all.insert(Dependency { from: from.clone(), to, item });
                 }

@@ -16,10 +16,12 @@ const IFF_UP: u32 = 1;
 
 pub(super) fn read(root: &Path, files: &NetworkFiles, name: &str) -> Option<Interface> {
     let flags = value(root, name, "flags")?;
-    let mut interface = Interface::default();
-    interface.is_up = u32::from_str_radix(flags.trim_start_matches("0x"), 16).ok()? & IFF_UP != 0;
-    interface.mtu = value(root, name, "mtu")?.parse().ok()?;
-    interface.master = master(root, name);
+    let mut interface = Interface {
+        is_up: u32::from_str_radix(flags.trim_start_matches("0x"), 16).ok()? & IFF_UP != 0,
+        mtu: value(root, name, "mtu")?.parse().ok()?,
+        master: master(root, name),
+        ..Interface::default()
+    };
     if value(root, name, "uevent").is_some_and(|text| text.lines().any(|it| it == "DEVTYPE=vlan")) {
         interface.vlan_parent = lower_interfaces(root, name).pop();
     }

@@ -17,11 +17,13 @@ pub(super) fn read(cluster: &RealPmxcfs) -> io::Result<TrustFiles> {
     let ssh = Path::new("/root/.ssh");
     let node = root.join("nodes").join(cluster.hostname());
     let shared = root.join("priv/authorized_keys");
-    let mut files = TrustFiles::default();
-    files.host_key = text(Path::new("/etc/ssh/ssh_host_rsa_key.pub"))?;
-    files.known_hosts = text(&node.join("ssh_known_hosts"))?;
-    files.root_key = text(&ssh.join("id_rsa.pub"))?;
-    files.cluster_keys = text(&shared)?.unwrap_or_default();
+    let mut files = TrustFiles {
+        host_key: text(Path::new("/etc/ssh/ssh_host_rsa_key.pub"))?,
+        known_hosts: text(&node.join("ssh_known_hosts"))?,
+        root_key: text(&ssh.join("id_rsa.pub"))?,
+        cluster_keys: text(&shared)?.unwrap_or_default(),
+        ..TrustFiles::default()
+    };
     let own = ssh.join("authorized_keys");
     let is_linked = own.read_link().is_ok_and(|target| target == shared);
     files.accepted_keys =

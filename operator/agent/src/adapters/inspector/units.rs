@@ -42,14 +42,18 @@ impl Properties {
         if load == "not-found" || !["inactive", "failed"].contains(&self.value("ActiveState")?) {
             return None;
         }
-        let mut state = UnitState::default();
-        state.is_masked = load == "masked";
-        // Only a service has an exit status.
-        state.failure = match (self.value("Result")?, self.value("ExecMainStatus").unwrap_or("0")) {
-            ("success", _) => None,
-            ("signal" | "core-dump", signal) => Some(format!("was killed by signal {signal}")),
-            ("exit-code", status) if status != "0" => Some(format!("exited with status {status}")),
-            (result, _) => Some(format!("failed with the result `{result}`")),
+        let state = UnitState {
+            is_masked: load == "masked",
+            // Only a service has an exit status.
+            failure: match (self.value("Result")?, self.value("ExecMainStatus").unwrap_or("0")) {
+                ("success", _) => None,
+                ("signal" | "core-dump", signal) => Some(format!("was killed by signal {signal}")),
+                ("exit-code", status) if status != "0" => {
+                    Some(format!("exited with status {status}"))
+                }
+                (result, _) => Some(format!("failed with the result `{result}`")),
+            },
+            ..UnitState::default()
         };
         Some(state)
     }

@@ -82,8 +82,8 @@ async fn a_certificate_is_missed_only_by_an_inspection_after_the_setup() {
         found.iter().any(|problem| problem.code == Code::CertificateMissing)
     };
     let fake = FakeHost::member(SINGLE);
-    let mut files = TrustFiles::default();
-    files.certificates = Some(NodeCertificates::default());
+    let files =
+        TrustFiles { certificates: Some(NodeCertificates::default()), ..TrustFiles::default() };
     fake.world().health.trust = Some(files);
     let mut agent = joined(&fake);
     assert_eq!(settle(&mut agent), None);

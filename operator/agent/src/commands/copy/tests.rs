@@ -65,9 +65,7 @@ impl Site {
     }
 
     fn settings(&self) -> OutsideCopy {
-        let mut copy = OutsideCopy::default();
-        copy.recipient = self.key.to_public().to_string();
-        copy
+        OutsideCopy { recipient: self.key.to_public().to_string(), ..OutsideCopy::default() }
     }
 
     fn write_after(&self, record: Option<&Record>) -> anyhow::Result<Current> {

@@ -7,7 +7,7 @@ use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
 use pvecm_core::plan::adopt::{Kind, read_alone};
 use pvecm_core::pve::ha::Unreached;
-use pvecm_core::reason::{Program, compat};
+use pvecm_core::reason::{Program, program};
 use pvecm_crds::PveHost;
 use pvecm_crds::host::{HostHealth, PveHostStatus};
 use pvecm_crds::trials::TrialRow;
@@ -62,13 +62,15 @@ pub(super) async fn diagnose(
     let name = facts.node().map_or(state.hostname.as_str(), |node| node.name.as_str());
     let Ok(name) = name.to_lowercase().parse() else { return (found, rows) };
     let stored = object.and_then(|object| object.status.as_ref());
-    let mut scope = Scope::default();
-    scope.namespace = object.and_then(|object| object.metadata.namespace.clone());
-    scope.cluster = stored.and_then(|status| Some(status.cluster.as_ref()?.name.clone()));
-    scope.may_be_managed = object.is_none() && ledger.digest.is_some();
-    scope.answering = probes::answering_peers(host, state, ledger, &tests);
-    scope.answering_only_arp = probes::paths_with_only_arp(host, state, &tests);
-    scope.relayed = [probes::failures_here(host, state, trials.as_ref()), noted].concat();
+    let scope = Scope {
+        namespace: object.and_then(|object| object.metadata.namespace.clone()),
+        cluster: stored.and_then(|status| Some(status.cluster.as_ref()?.name.clone())),
+        may_be_managed: object.is_none() && ledger.digest.is_some(),
+        answering: probes::answering_peers(host, state, ledger, &tests),
+        answering_only_arp: probes::paths_with_only_arp(host, state, &tests),
+        relayed: [probes::failures_here(host, state, trials.as_ref()), noted].concat(),
+        ..Scope::default()
+    };
     let mut status = PveHostStatus {
         device: probes::qdevice(host, state).await,
         health: Some(with_guests_and_warnings(host, guests, HostHealth::new(&found, &tests))),
@@ -125,7 +127,7 @@ pub(super) fn lines(state: &HostState, problems: &[Problem]) -> Vec<Line> {
 fn lint(text: &str) -> Vec<Line> {
     let mut lines = Vec::new();
     for finding in read_alone(text) {
-        let sentence = compat::finding_for_reader(Program::Front, &finding.sentence);
+        let sentence = program::finding_for_reader(Program::Front, &finding.sentence);
         if finding.kind.refuses() {
             lines.push(Line::wrong("conf", sentence));
         } else if finding.kind == Kind::Trap {

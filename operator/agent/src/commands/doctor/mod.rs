@@ -16,7 +16,7 @@ mod verdict;
 use std::path::Path;
 
 use anyhow::ensure;
-use pvecm_core::reason::compat;
+use pvecm_core::reason::program::without_namespace;
 use pvecmctl::terminal;
 
 use crate::SERVER_NAMESPACE;
@@ -53,7 +53,7 @@ fn brief(mut lines: Vec<Line>, facts: &Facts) -> Vec<Line> {
         && bootstrap.has_server_on_node()
     {
         for line in &mut lines {
-            line.sentence = compat::without_namespace(SERVER_NAMESPACE, &line.sentence);
+            line.sentence = without_namespace(SERVER_NAMESPACE, &line.sentence);
         }
     }
     lines

@@ -10,12 +10,13 @@ use std::sync::Arc;
 use futures::FutureExt;
 use pvecm_core::change::{StageKind, StageResult};
 use pvecm_core::ids::{HostName, NodeId};
+use pvecm_core::kinds::authkey::host::AuthkeyProof;
+use pvecm_core::kinds::checks::check_still_prepared;
+use pvecm_core::kinds::checks::{current_file, has_taken_effect};
+use pvecm_core::kinds::restart::host::running_config;
 use pvecm_core::node::ledger::Pending;
-use pvecm_core::node::precheck::check_still_prepared;
 use pvecm_core::node::state::HostState;
-use pvecm_core::node::verify::{
-    AuthkeyProof, current_file, has_taken_effect, misses_rollback, running_config,
-};
+use pvecm_core::node::verify::misses_rollback;
 use pvecm_core::protocol::{
     Attempt, Effect, Event, Key, Machine, Message, Outcome, Phase, Record, Setup, View, WhichConfig,
 };
@@ -103,7 +104,6 @@ impl GroupRun {
     }
 
     /// Restores a finished attempt, so that it can answer peers that missed the outcome.
-    #[must_use]
     pub fn over(ended: Pending, name: &HostName, observed: &HostState, jobs: Jobs) -> Option<Self> {
         let setup = setup(&ended, name, observed, &jobs.host)?;
         let me = setup.me;
@@ -134,19 +134,16 @@ impl GroupRun {
     }
 
     /// The attempt's identifier.
-    #[must_use]
     pub fn attempt(&self) -> Attempt {
         self.pending.attempt
     }
 
     /// Whether every host in the stage has confirmed that it knows the outcome.
-    #[must_use]
     pub fn all_know(&self) -> bool {
         self.machine.all_know()
     }
 
     /// The steps that this host has begun so far.
-    #[must_use]
     pub fn steps(&self) -> &[Step] {
         &self.steps
     }
@@ -381,7 +378,6 @@ fn result(outcome: Outcome) -> (StageResult, String) {
 }
 
 /// Converts the protocol's record to the stage result and message that the API reports.
-#[must_use]
 pub fn progress(record: Option<&Record>) -> (StageResult, String) {
     let Some(record) = record else { return (StageResult::Prepared, String::new()) };
     let sentence = record.phase.sentence().to_owned();

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use futures::future::OptionFuture;
 use pvecm_core::change::{Kind, StageKind};
 use pvecm_core::ids::{HostName, NodeId};
+use pvecm_core::kinds::checks::check_member;
+use pvecm_core::kinds::checks::must_stay;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::ledger::Pending;
-use pvecm_core::node::precheck::check_member;
-use pvecm_core::node::verify::must_stay;
 use pvecm_core::protocol::{Effect, Event, WhichConfig};
 
 use crate::host::encryption::SealingKey;
@@ -138,7 +138,7 @@ impl Job {
                 restart::check(host, stage, me)
             }
             Part::EditsDatacenter => {
-                Ok(pvecm_core::node::datacenter::checks(pending, &as_member()?)?)
+                Ok(pvecm_core::kinds::datacenter::host::checks(pending, &as_member()?)?)
             }
             Part::Watches => Ok(as_member().map(drop)?),
             Part::None => Err(CheckFailure::NotInStage.into()),

@@ -45,7 +45,6 @@ impl Released {
     /// Why this host must not begin its join at `now`. A joining host cannot ask the members
     /// whether the stage still runs. Its own state file does not help either if it was disconnected
     /// while they rolled the stage back, and the API server has been restored from a backup since.
-    #[must_use]
     pub fn missed_join(&self, me: &HostName, now: Timestamp) -> Option<ChangeRefusal> {
         let joins = self.stage.joining.values().any(|host| host == me);
         let deadline = self.join_deadline.filter(|deadline| joins && now > *deadline)?;
@@ -104,7 +103,6 @@ pub enum Choice {
 }
 
 /// Looks for a stage that waits for this host in the newest change of its cluster.
-#[must_use]
 pub fn select(
     me: &HostName,
     host: &PveHost,
@@ -170,7 +168,6 @@ pub(super) fn asked_by(change: &PveChange) -> AskedBy {
 
 /// Returns the newest change of the cluster that manages this host, among those that have started.
 /// After the API server was restored from a backup, a newer one may wait behind it.
-#[must_use]
 pub fn newest(
     host: &PveHost,
     changes: &BTreeMap<String, Arc<PveChange>>,

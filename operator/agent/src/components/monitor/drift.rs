@@ -48,14 +48,12 @@ impl DriftDebouncer {
 
     /// Whether drift must be computed again. `moved`: a file or cmap changed since the last
     /// observation.
-    #[must_use]
     pub fn is_due(&self, moved: bool) -> bool {
         let waits = self.paused.is_some_and(|at| at.elapsed() < BETWEEN_STAGES);
         self.since.is_some() || (!waits && (moved || !self.in_sync))
     }
 
     /// Returns the drift that has persisted.
-    #[must_use]
     pub fn shown(&self) -> &[HostDrift] {
         &self.shown
     }

@@ -193,7 +193,6 @@ fn obstacle(host: &Host, task: MaintenanceTask, is_paused: bool) -> Option<Strin
         MaintenanceTask::Evacuate => tell_ha(true),
         MaintenanceTask::Return => transition(),
         MaintenanceTask::ReturnToHa => transition().or_else(|| tell_ha(false)),
-        _ => Some(format!("the agent of {name} is too old")),
     }
 }
 
@@ -233,8 +232,7 @@ mod tests {
     }
 
     fn request(task: Option<MaintenanceTask>) -> Request {
-        let mut ceph = CephTask::default();
-        ceph.sets_noout = true;
+        let ceph = CephTask { sets_noout: true, ..CephTask::default() };
         Request { is_known: true, is_paused: false, task, ceph: Some(ceph) }
     }
 

@@ -72,10 +72,10 @@ impl Rehearsals {
     }
 
     pub fn report(&self) -> HostRehearsals {
-        let mut report = HostRehearsals::default();
-        report.request = self.request.unwrap_or(0);
-        report.answers = self.answers.iter().map(|(answer, _)| answer.into()).collect();
-        report
+        HostRehearsals {
+            request: self.request.unwrap_or(0),
+            answers: self.answers.iter().map(|(answer, _)| answer.into()).collect(),
+        }
     }
 
     pub async fn ended(&self) {

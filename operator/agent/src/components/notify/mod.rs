@@ -11,7 +11,7 @@ use pvecm_core::health::notify::{Bulletin, Journal, Message, Schedule, Settings,
 use pvecm_core::health::{Code, Effect, Problem, Scope, Severity};
 use pvecm_core::ids::NodeId;
 use pvecm_core::node::succession::REPLACEMENT_STEPS;
-use pvecm_core::reason::compat;
+use pvecm_core::reason::program::without_namespace;
 use pvecm_crds::host::{NotificationTest, PveHostStatus};
 use tokio::time::Instant;
 
@@ -185,14 +185,12 @@ impl Notifications {
     fn follow_claim(&mut self, env: &Env) {
         let Some(host) = env.api.host() else { return };
         self.settings = match env.api.cluster() {
-            Some(claim) => claim.notifications.as_ref().map(|stated| {
-                let mut settings = Settings::default();
-                settings.namespace = host.metadata.namespace.clone().unwrap_or_default();
-                settings.cluster.clone_from(&claim.name);
-                settings.delay_secs = stated.delay_seconds.try_into().unwrap_or_default();
-                settings.quiet_nodes = stated.quiet_nodes.iter().cloned().collect();
-                settings.accepted = stated.accepted.iter().map(Into::into).collect();
-                settings
+            Some(claim) => claim.notifications.as_ref().map(|stated| Settings {
+                namespace: host.metadata.namespace.clone().unwrap_or_default(),
+                cluster: claim.name.clone(),
+                delay_secs: stated.delay_seconds.try_into().unwrap_or_default(),
+                quiet_nodes: stated.quiet_nodes.iter().cloned().collect(),
+                accepted: stated.accepted.iter().map(Into::into).collect(),
             }),
             // A cluster runs on without its PveCluster.
             None => self.settings.take().filter(|it| !has_left(env, it)).map(Settings::orphaned),
@@ -273,7 +271,7 @@ impl Notifications {
         }
         let has_server_on_node = env.identity.has_server_on_node;
         if has_server_on_node {
-            body = compat::without_namespace(SERVER_NAMESPACE, &body);
+            body = without_namespace(SERVER_NAMESPACE, &body);
         }
         let mut notification = Notification { severity, subject, body, can_read_targets };
         let host = env.host.clone();

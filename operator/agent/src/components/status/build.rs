@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
-use pvecm_core::change::feature::Feature;
+use pvecm_core::change::PROTOCOL_LEVEL;
 use pvecm_core::change::{StageKind, StageResult};
 use pvecm_core::conf::QNETD_PORT;
 use pvecm_core::ids::{HostName, NodeName};
@@ -17,6 +17,7 @@ use pvecm_core::plan::drift::HostDrift;
 use pvecm_core::pve::datacenter::DatacenterView;
 use pvecm_core::pve::ha::knows_disarm;
 use pvecm_core::situation::host_faults::NodeDirectories;
+use pvecm_core::situation::join_requirements::Feature;
 use pvecm_core::situation::join_requirements::{StrayName, stray_names};
 use pvecm_crds::host::{
     AppliedStage, FileView, Files, HostAddress, HostAuthkey, HostCertificate, HostDevice,
@@ -34,6 +35,7 @@ use crate::ports::{Host, SystemInfo};
 /// Builds the part of the status that follows from an observation alone.
 pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>) -> PveHostStatus {
     let corosync = seen.corosync.as_ref();
+    let qdevice = identity.installed.qdevice.as_ref().map(|_| Feature::Qdevice.name().to_owned());
     let Inventory { guests, references, node_settings, shared_storages, storage_servers, storages } =
         seen.inventory.clone().unwrap_or_default();
     let NodeDirectories { leftover, never_joined } = &seen.node_directories;
@@ -45,7 +47,8 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         |(key, value): (&String, &String)| StartedWith { key: key.clone(), value: value.clone() };
     PveHostStatus {
         agent_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
-        features: features(identity),
+        protocol_level: Some(PROTOCOL_LEVEL.cast_signed()),
+        features: qdevice.into_iter().collect(),
         corosync_version: identity.installed.corosync.clone(),
         corosync_features: identity.installed.corosync_features.clone(),
         pmxcfs: Some(Pmxcfs {
@@ -106,11 +109,6 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
 pub fn settings(host: &Host) -> Option<HostSettings> {
     let files = host.settings.allows_edits().then(|| host.settings.read_files(Settings::PATHS))?;
     Some(Settings::of(&files.ok()?, &host.machine.hostname()).into())
-}
-
-fn features(identity: &Identity) -> Vec<String> {
-    let works = |it: &&Feature| **it != Feature::Qdevice || identity.installed.qdevice.is_some();
-    Feature::ALL.iter().filter(works).map(|feature| feature.name().to_owned()).collect()
 }
 
 /// The feature that shows a manual separation. Only a member stores the other nodes' addresses, and

@@ -7,8 +7,8 @@ use pvecm_core::change::StageResult;
 use pvecm_core::node::boot_check::Idle;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
-use pvecm_core::plan::Blocker;
 use pvecm_core::plan::drift::HostDrift;
+use pvecm_core::reason::Cause;
 use pvecm_core::reason::Reason;
 use pvecm_crds::condition::kind;
 use pvecm_crds::host::{AppliedStage, HostLinkFault, LinkClass};
@@ -51,7 +51,7 @@ pub(crate) fn of_member(
     ];
     // A condition instead of a field, so that older CRDs accept the status.
     all.extend(state.root_login_refusal.as_deref().map(|why| {
-        ConditionUpdate::wrong(kind::ROOT_LOGIN_ALLOWED, Blocker::RootLoginRefused, limited(why))
+        ConditionUpdate::wrong(kind::ROOT_LOGIN_ALLOWED, Cause::RootLoginRefused, limited(why))
     }));
     all
 }
@@ -92,7 +92,7 @@ fn quorate(state: &HostState) -> ConditionUpdate {
         Some(_) => "this host is not in the quorate partition",
         None => "corosync does not run",
     };
-    ConditionUpdate::wrong(kind::QUORATE, Blocker::NotQuorate, why_not)
+    ConditionUpdate::wrong(kind::QUORATE, Cause::NotQuorate, why_not)
 }
 
 /// Gives a false condition the reason why corosync is not running, if that is known.

@@ -17,7 +17,6 @@ pub(crate) fn problems(
     status: PveHostStatus,
     scope: &Scope,
 ) -> Vec<Problem> {
-    let health = host_health(&status);
     let files = [&state.disk_conf, &state.pmxcfs_conf].into_iter().flatten();
     let is_listed = |config: &&pvecm_core::conf::Config| {
         config.nodes.iter().any(|node| {
@@ -26,15 +25,12 @@ pub(crate) fn problems(
         })
     };
     let Some(config) = files.filter_map(ConfFile::config).find(is_listed) else {
-        return without_symptoms(health.findings);
+        return without_symptoms(host_health(&status).findings);
     };
     let host =
         PveHost { status: Some(status), ..PveHost::new(name.as_str(), PveHostSpec::default()) };
     let view = host_view_or_unreadable(&host, true, jiff::Timestamp::UNIX_EPOCH, "");
     let observed =
         ObservedCluster { hosts: [(name.clone(), view)].into(), ..ObservedCluster::default() };
-    let health = [(name.clone(), health)].into();
-    let mut situation = Situation::of_hosts(&observed);
-    situation.health = &health;
-    find_problems(config, situation, scope)
+    find_problems(config, Situation::of_hosts(&observed), scope)
 }

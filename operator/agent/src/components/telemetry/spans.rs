@@ -18,7 +18,6 @@ use crate::ports::Clock;
 pub type Step = (&'static str, Timestamp);
 
 /// Returns the name of the step that starts with this phase, if any.
-#[must_use]
 pub const fn step(phase: &Phase) -> Option<&'static str> {
     match phase {
         Phase::Prepared { .. } => Some("prepare"),

@@ -5,7 +5,6 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use pvecm_crds::maintenance::CEPH_OBJECTS;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -18,7 +17,7 @@ const STATISTICS_LAG_MS: i64 = 10_000;
 /// Why Ceph is not ready for a maintenance.
 #[derive(Debug, thiserror::Error)]
 pub enum CephError {
-    #[error("{CEPH_OBJECTS} {kind} {ids} of {node}: {source}")]
+    #[error("Ceph cannot do without {kind} {ids} of {node}: {source}")]
     Needed { kind: &'static str, ids: String, node: String, source: CommandError },
     #[error("`ceph {command}` has failed on {node}: {source}")]
     Call { command: String, node: String, source: CommandError },

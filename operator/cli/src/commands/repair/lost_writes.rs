@@ -47,8 +47,8 @@ fn refusal(change: &PveChange, id: &str) -> Option<String> {
 pub(super) fn undecided(state: &ManagedCluster, last: Option<&PveChange>) -> Vec<Undecided> {
     let Some(chosen) = &state.symptoms else { return Vec::new() };
     let mut found: Vec<Undecided> = Vec::new();
-    for (host, _) in state.observed.current() {
-        let Some(health) = state.health.get(host) else { continue };
+    for (host, view) in state.observed.current() {
+        let health = &view.health;
         for write in &health.lost_writes {
             let refusal = last.and_then(|change| refusal(change, &write.id));
             let keeps_lost = chosen.keep_lost.contains(&write.id) && refusal.is_none();

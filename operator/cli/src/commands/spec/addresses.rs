@@ -113,9 +113,10 @@ pub(super) fn move_network(
     network: IpNet,
     gateway: Option<IpAddr>,
 ) -> anyhow::Result<()> {
-    let mut management = Management::default();
-    management.network = Some(network.to_string());
-    management.gateway = gateway.map(|gateway| gateway.to_string());
+    let management = Management {
+        network: Some(network.to_string()),
+        gateway: gateway.map(|gateway| gateway.to_string()),
+    };
     spec.management = Some(management);
     for node in &mut spec.nodes {
         node.management_address

@@ -2,7 +2,6 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use pvecm_core::health::Code;
-use pvecm_core::plan::Blocker;
 use pvecm_core::reason::{Cause, is_progress, repeats_a_problem};
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::PveClusterStatus;
@@ -135,7 +134,7 @@ impl Health {
         match ready.reason.as_str() {
             reason::FAILED => Self::new(Level::Critical, "Change failed"),
             // This reason also covers a cluster that has quorum but lacks a node.
-            code if code == Blocker::NotQuorate.reason() && !offline.is_empty() => {
+            code if code == Cause::NotQuorate.reason() && !offline.is_empty() => {
                 warning(format!("Degraded ({offline} offline)"))
             }
             code if is_stalled => warning(format!("Stalled ({code})")),

@@ -111,7 +111,7 @@ mod tests {
         let definitions: Vec<_> = definitions.iter().map(|name| json!({"name": name})).collect();
         json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
                "metadata": {"name": name, "namespace": "pve"}, "spec": {},
-               "status": {"hostname": name, "pmxcfs": {"mounted": true, "writable": true},
+               "status": {"hostname": name, "protocolLevel": 1, "pmxcfs": {"mounted": true, "writable": true},
                           "catalog": {"complete": true, "definitions": definitions}}})
     }
 

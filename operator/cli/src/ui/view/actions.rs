@@ -169,7 +169,7 @@ fn networks(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
     }
 }
 
-/// A choice of the interfaces that can get an address on all nodes. An earlier agent reports none.
+/// A choice of the interfaces that can get an address on all nodes.
 fn interface_field(snapshot: &ClusterSnapshot, given: Option<&str>) -> Markup {
     let healths = snapshot.hosts.values().filter_map(|it| it.status.as_ref()?.health.as_ref());
     let usable = healths.filter(|health| !health.interfaces.is_empty()).map(|health| {

@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 use pvecm_core::health::Code;
-use pvecm_core::plan::Blocker;
 use pvecm_core::reason::{Cause, Means, Reason, Step};
 use pvecm_crds::PveCluster;
 use pvecm_crds::problem::{Problem, Severity};
@@ -103,7 +102,7 @@ impl Buttons<'_> {
             (Reason::Failed.as_str(), Kind::Retry),
             (Reason::RolledBack.as_str(), Kind::Retry),
             (Cause::ConfigChoiceNeeded.reason(), Kind::Repair),
-            (Cause::from(Blocker::HostNotConnected).reason(), Kind::Away),
+            (Cause::HostNotConnected.reason(), Kind::Away),
             (Cause::HostNotEnrolled.reason(), Kind::Away),
         ];
         let found = known.into_iter().find(|(known, _)| *known == reason && self.are_shown());

@@ -97,7 +97,6 @@ fn addresses(node: &Node) -> Markup {
     }
 }
 
-/// An earlier agent reports only some of them.
 fn facts(host: Option<&PveHost>) -> Markup {
     let health = host.and_then(|host| host.status.as_ref()?.health.as_ref());
     let now = now();

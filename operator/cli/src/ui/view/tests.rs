@@ -44,7 +44,11 @@ fn a_button_replaces_its_command_only_for_a_user_who_may_act() {
         ("SingleLink", "kubectl pvecm link add NETWORK -n pve", "do=AddLink"),
         ("SshStopped", "kubectl pvecm retry prod", "do=Retry"),
     ] {
-        let cluster = with_problem(code, &format!("run `{command}`"));
+        let mut cluster = with_problem(code, &format!("run `{command}`"));
+        if let Some(words) = command.strip_prefix("kubectl pvecm ") {
+            let words: Vec<_> = words.split(' ').collect();
+            cluster["status"]["problems"][0]["steps"] = json!([{"text": "run ", "command": words}]);
+        }
         let html = status(&cluster, Powers::Act);
         assert!(html.contains(button) && !html.contains(command), "{html}");
         for powers in [Powers::Read, Powers::Approve] {
@@ -63,16 +67,13 @@ fn a_button_comes_from_the_steps_whatever_the_sentence_says() {
 
 #[test]
 fn the_button_that_restores_guests_keeps_the_precondition() {
-    let released = "first bring quorum back. Then run `kubectl pvecm repair prod -n pve`";
     let mut present = with_problem("GuestChangesLost", "other words");
     present["status"]["problems"][0]["steps"] =
         json!([{"preconditions": ["Quorum"], "command": ["repair", "prod"]}]);
-    for cluster in [with_problem("GuestChangesLost", released), present] {
-        let html = status(&cluster, Powers::Act);
-        let precondition = html.find(&pvecm_core::reason::Precondition::Quorum.to_string()[1..]);
-        let button = html.find("do=Restore").unwrap();
-        assert!(precondition.is_some_and(|at| at < button), "{html}");
-    }
+    let html = status(&present, Powers::Act);
+    let precondition = html.find(&pvecm_core::reason::Precondition::Quorum.to_string()[1..]);
+    let button = html.find("do=Restore").unwrap();
+    assert!(precondition.is_some_and(|at| at < button), "{html}");
 }
 
 #[test]
@@ -99,7 +100,8 @@ fn a_reboot_has_its_timeline_also_in_the_history() {
     for list in ["problems", "problemHistory"] {
         let mut cluster = fake::with_dead_node();
         cluster["status"][list] = json!([{"code": "NodeReset", "severity": "Risk",
-            "headline": "n1 was reset", "evidence": "14:01:02  it lost quorum\nA remark."}]);
+            "headline": "n1 was reset",
+            "timeline": [{"time": "14:01:02", "text": "it lost quorum"}, {"text": "A remark."}]}]);
         let html = status(&cluster, Powers::Read);
         let expected = "<li><b>14:01:02</b> It lost quorum</li></ol><p>A remark.";
         assert!(html.contains(expected), "{html}");
@@ -202,21 +204,12 @@ fn a_form_keeps_its_input_and_a_chosen_network_replaces_the_typed_one() {
 }
 
 #[test]
-fn the_events_of_a_reboot_come_from_its_timeline_or_else_from_its_lines() {
-    let mut released = with_problem("NodeReset", "");
-    released["status"]["problems"][0]["severity"] = json!("Risk");
-    let mut present = released.clone();
-    released["status"]["problems"][0]["evidence"] = json!("03:12:20  it lost quorum\nA remark.");
-    present["status"]["problems"][0]["evidence"] = json!("other  words");
-    present["status"]["problems"][0]["timeline"] =
-        json!([{"time": "03:12:20", "text": "it lost quorum"}, {"text": "A remark."}]);
-    for cluster in [released, present] {
-        let html = status(&cluster, Powers::Read);
-        assert!(
-            html.contains("<li><b>03:12:20</b> It lost quorum</li></ol><p>A remark."),
-            "{html}"
-        );
-    }
+fn a_reboot_without_a_timeline_shows_its_evidence() {
+    let mut cluster = with_problem("NodeReset", "");
+    cluster["status"]["problems"][0]["severity"] = json!("Risk");
+    cluster["status"]["problems"][0]["evidence"] = json!("03:12:20 it lost quorum\nA remark.");
+    let html = status(&cluster, Powers::Read);
+    assert!(html.contains("03:12:20 it lost quorum") && html.contains("A remark."), "{html}");
 }
 
 #[test]

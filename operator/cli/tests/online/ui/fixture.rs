@@ -85,7 +85,7 @@ impl Size {
         let name = format!("n{id}");
         let file = self.file(7, "");
         let status = json!({
-            "hostname": name, "cluster": {"name": "prod", "uid": "u-1"},
+            "hostname": name, "protocolLevel": 1, "cluster": {"name": "prod", "uid": "u-1"},
             "conditions": [condition("Connected", "True", "HeartbeatFresh")],
             "addresses": array(0..self.links, address),
             "files": {"pmxcfs": file, "disk": {"version": 7, "digest": file["digest"]}},

@@ -4,8 +4,8 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use pvecm_core::health::Code;
 use pvecm_core::ids::HostName;
-use pvecm_core::plan::Blocker;
 use pvecm_core::plan::drift::Difference;
+use pvecm_core::reason::Cause;
 use pvecm_core::reason::Reason;
 use pvecm_core::rollout::Status;
 use pvecm_crds::cluster::{LinkFault, NodeStatus};
@@ -128,12 +128,7 @@ fn ready(
     let is_broken = |fault: &&LinkFault| fault.class == LinkClass::Broken;
     if let Some(fault) = links.iter().filter(is_broken).find(|fault| !is_missed(fault)) {
         let sentence = limited(&format!("link {fault}"));
-        return Draft::new(
-            kind::READY,
-            "False",
-            Reason::Blocker(Blocker::LinkNotConnected),
-            sentence,
-        );
+        return Draft::new(kind::READY, "False", Reason::Cause(Cause::LinkNotConnected), sentence);
     }
     if let Some(why) = device {
         let sentence = limited(why);
@@ -147,7 +142,7 @@ fn ready(
         let because = &absence.because;
         let (reason, what) = match absence.kind {
             AbsenceKind::Away => (
-                Reason::Blocker(Blocker::HostAway),
+                Reason::Cause(Cause::HostAway),
                 format!("{name} is declared away ({because}) and will be updated when it returns"),
             ),
             AbsenceKind::Dead => (
@@ -201,12 +196,7 @@ fn unreadable_hosts(seen: &Observation) -> Option<Draft> {
     let errors: Vec<_> = errors.collect();
     (!errors.is_empty()).then(|| {
         let message = named(errors.iter().take(NAMED).cloned(), errors.len());
-        Draft::new(
-            kind::HOSTS_CONNECTED,
-            "False",
-            Reason::Blocker(Blocker::HostUnreadable),
-            message,
-        )
+        Draft::new(kind::HOSTS_CONNECTED, "False", Reason::Cause(Cause::HostUnreadable), message)
     })
 }
 
@@ -227,7 +217,7 @@ fn hosts_connected(seen: &Observation) -> Draft {
     };
     if !silent.is_empty() && hosts(Liveness::Silent).all(|name| is_known(&name)) {
         let sentence = format!("no heartbeat from hosts that are declared away: {silent}");
-        let reason = Reason::Blocker(Blocker::HostAway);
+        let reason = Reason::Cause(Cause::HostAway);
         Draft::new(kind::HOSTS_CONNECTED, "False", reason, sentence)
     } else if !silent.is_empty() && hosts(Liveness::Silent).all(has_never_reported) {
         let sentence = format!("no agent has reported from {silent} yet");
@@ -263,7 +253,7 @@ fn links_healthy(facts: &Facts<'_>) -> Draft {
         return Draft::new(kind::LINKS_HEALTHY, "True", Reason::AsWanted, sentence);
     };
     let reason = match worst {
-        LinkClass::Broken => Reason::Blocker(Blocker::LinkNotConnected),
+        LinkClass::Broken => Reason::Cause(Cause::LinkNotConnected),
         LinkClass::Good | LinkClass::Slow | LinkClass::Lossy => Reason::LinksDegraded,
     };
     let worst: Vec<_> = faults.iter().filter(|fault| fault.class == worst).collect();

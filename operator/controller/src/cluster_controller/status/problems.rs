@@ -39,15 +39,17 @@ pub fn find(
     config: Option<&Config>,
     now: Timestamp,
 ) -> Option<Vec<health::Problem>> {
-    let mut scope = Scope::default();
-    scope.has_all_reports = true;
-    (scope.namespace, scope.cluster) =
-        (Some(seen.key.namespace.clone()), Some(seen.key.name.clone()));
-    scope.clocks_ahead.clone_from(&seen.clocks_ahead);
-    scope.witness_warnings.clone_from(&seen.state.witness_warnings);
-    scope.plans_repairs = cluster.spec.plans_repairs();
-    scope.is_changing = is_changing(seen);
-    scope.repair = waiting_repair(seen, status);
+    let scope = Scope {
+        has_all_reports: true,
+        namespace: Some(seen.key.namespace.clone()),
+        cluster: Some(seen.key.name.clone()),
+        clocks_ahead: seen.clocks_ahead.clone(),
+        witness_warnings: seen.state.witness_warnings.clone(),
+        plans_repairs: cluster.spec.plans_repairs(),
+        is_changing: is_changing(seen),
+        repair: waiting_repair(seen, status),
+        ..Scope::default()
+    };
     let mut found = find_problems(config?, seen.state.situation_of_hosts(), &scope);
     // The end of a maintenance takes its node out of that mode, and has a time limit of its own.
     let moved_for = cluster.maintenance().filter(|it| it.moves_ha_guests).map(|it| &it.node);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use pvecm_core::plan::Blocker;
+use pvecm_core::reason::Cause;
 use pvecm_core::reason::Reason;
 use pvecm_core::situation::freshness::{Freshness, split_brain};
 use pvecm_crds::condition::kind;
@@ -48,7 +48,7 @@ pub(super) fn quorate(seen: &Observation, now: Timestamp) -> Draft {
     } else if is_forming || current().all(|view| view.disk_file.is_none()) {
         Draft::new(kind::QUORATE, "Unknown", Reason::NotFormed, "there is no cluster yet")
     } else {
-        let reason = Reason::Blocker(Blocker::NotQuorate);
+        let reason = Reason::Cause(Cause::NotQuorate);
         Draft::new(kind::QUORATE, "False", reason, "no host with a current report is quorate")
     }
 }

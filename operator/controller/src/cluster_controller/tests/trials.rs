@@ -66,6 +66,8 @@ async fn a_failed_trial_stays_listed_until_its_repetition_has_passed() {
     let listed =
         |code| json!({"code": code, "severity": "Warning", "node": "n2", "headline": "no"});
     edit(&server, "pveclusters/prod", |cluster| {
+        // Otherwise the repair of the host key would be proposed.
+        cluster["spec"]["repairs"] = json!({"enabled": false});
         cluster["status"]["problems"] =
             json!(["DaemonStopped", "HostKeyChanged", "LoginFails"].map(listed));
     });

@@ -47,7 +47,6 @@ pub fn convert_running(document: &Document) -> Result<Converted, ConvertError> {
 
 /// Returns the names of the keys in `totem` that only corosync 2 or the udp transports use, and
 /// that [`convert_running`] removes or renames. Returns none unless the transport is knet.
-#[must_use]
 pub fn obsolete_keys(document: &Document) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     if Dialect::of_corosync3(document) != Dialect::Knet {

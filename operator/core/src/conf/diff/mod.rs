@@ -35,7 +35,6 @@ pub struct Diff {
 }
 
 /// Compares two files.
-#[must_use]
 pub fn diff(old: &Document, new: &Document) -> Diff {
     let sides = Sides { old: &Settings::at_runtime(old), new: &Settings::at_runtime(new) };
     let mut changes = find::changes(&sides);

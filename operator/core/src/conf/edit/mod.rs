@@ -103,7 +103,6 @@ pub fn set_version(document: &Document, version: ConfigVersion) -> Result<Docume
 }
 
 /// Whether two files differ in nothing but `totem.config_version`.
-#[must_use]
 pub fn same_apart_from_version(one: &[u8], other: &[u8]) -> bool {
     let renumbered = |bytes| set_version(&Document::parse(bytes), ConfigVersion(1)).ok();
     let both = renumbered(one).zip(renumbered(other));

@@ -78,7 +78,6 @@ impl TakesEffect {
     ];
 
     /// The name, as in JSON.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Never => "never",
@@ -93,7 +92,6 @@ impl TakesEffect {
     }
 
     /// Returns a one-sentence explanation.
-    #[must_use]
     pub const fn sentence(self) -> &'static str {
         match self {
             Self::Never => "corosync 3 ignores it",
@@ -145,7 +143,6 @@ pub enum Standing {
 }
 
 /// Parses the link number of a `ringX_addr` key. Like corosync, it accepts leading zeros.
-#[must_use]
 pub fn address_link(name: &str) -> Option<u32> {
     let digits = name.strip_prefix("ring")?.strip_suffix("_addr")?;
     let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -174,7 +171,6 @@ impl Key {
     }
 
     /// Whether `name`, as written in a file, matches this key.
-    #[must_use]
     pub fn is_named(&self, name: &str) -> bool {
         if self.name == "ringX_addr" {
             return address_link(name).is_some();

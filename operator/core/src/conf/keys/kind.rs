@@ -25,7 +25,6 @@ pub enum Kind {
 
 impl Kind {
     /// Returns the recognised values, if the key is an enumeration.
-    #[must_use]
     pub const fn words(&self) -> Option<&'static [&'static str]> {
         match self {
             Self::OneOf(words) | Self::Words { known: words, .. } => Some(words),
@@ -56,7 +55,6 @@ pub struct Bounds {
 
 impl Bounds {
     /// Whether the value is in the range.
-    #[must_use]
     pub const fn contain(&self, value: i128) -> bool {
         self.least <= value && value <= self.most
     }
@@ -82,7 +80,6 @@ pub enum Width {
 
 impl Width {
     /// Returns the range of the type.
-    #[must_use]
     pub const fn bounds(self) -> Bounds {
         let (least, most) = match self {
             Self::U8 => (0, u8::MAX as i128),
@@ -101,7 +98,6 @@ impl Width {
     /// Like C's `strtoll`, it accepts a sign, leading zeros and leading white space (a trimmed
     /// value can still start with a vertical tab or form feed). A negative 64-bit number wraps
     /// around, so `-1` is the maximum. All of this was measured with 3.1.7.
-    #[must_use]
     pub fn read(self, value: &[u8]) -> Option<i128> {
         let start = value.iter().take_while(|byte| matches!(byte, 0x09..=0x0d | b' ')).count();
         let value = &value[start..];
@@ -139,7 +135,6 @@ pub enum Unit {
 
 impl Unit {
     /// Returns the suffix to print after a number, including the leading space.
-    #[must_use]
     pub const fn suffix(self) -> &'static str {
         match self {
             Self::Plain => "",
@@ -205,7 +200,6 @@ impl Number {
     }
 
     /// Whether corosync accepts the value.
-    #[must_use]
     pub const fn accepts_value(&self, value: i128) -> bool {
         self.accepted.contain(value) || (self.zero_is_default && value == 0)
     }

@@ -27,14 +27,12 @@ pub fn sections() -> impl Iterator<Item = &'static Section> {
 
 /// Looks up a key by section path (dotted, without labels, such as `totem.interface`) and by its
 /// name in the file. Returns `None` for an unknown key, which corosync stores but does not use.
-#[must_use]
 pub fn find(section: &str, name: &str) -> Option<&'static Key> {
     let keys = sections().filter(|known| is_path(known.path, section)).flat_map(|s| s.keys);
     keys.into_iter().find(|key| key.is_named(name))
 }
 
 /// Whether a section of this path (as for [`find`]) is known.
-#[must_use]
 pub fn is_section(section: &str) -> bool {
     let starts = |known: &Section| {
         let depth = section.split('.').count();

@@ -30,7 +30,6 @@ impl Reader {
     pub const TODAY: [Self; 3] = [Self::Corosync3, Self::Pve, Self::Pmxcfs];
 
     /// The name, as on the command line.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Corosync3 => "corosync3",

@@ -25,7 +25,6 @@ use std::collections::BTreeMap;
 use super::Document;
 
 /// Returns the findings for these programs, sorted by line, program and code.
-#[must_use]
 pub fn lint(document: &Document, readers: &[Reader]) -> Vec<Finding> {
     let chosen = Reader::ALL.into_iter().filter(|reader| readers.contains(reader));
     let mut findings: Vec<_> = chosen.flat_map(|reader| read(reader, document)).collect();

@@ -1,7 +1,6 @@
 //! Plans that form a cluster of several nodes at once.
 
 use super::*;
-use crate::plan::tests::formation::new_hosts;
 
 #[test]
 fn refuses_a_formation_that_deviates_from_the_procedure() {
@@ -23,11 +22,11 @@ fn refuses_a_formation_that_deviates_from_the_procedure() {
             start.joining = [(id(1), host(1)), (id(3), host(3))].into();
         },
     ];
-    assert_eq!(verdict(&new_hosts(3), |_| ()), Ok(()));
+    assert_eq!(verdict(&World::new(3), |_| ()), Ok(()));
     for spoil in spoilers {
-        refuses!(new_hosts(3), Refusal::FormationUnsafe { .. }, spoil);
+        refuses!(World::new(3), Refusal::FormationUnsafe { .. }, spoil);
     }
-    refuses!(new_hosts(3), Refusal::Unproven { stage: 2, .. }, |stages| {
+    refuses!(World::new(3), Refusal::Unproven { stage: 2, .. }, |stages| {
         stages[1].probes.pop();
     });
 }
@@ -35,7 +34,7 @@ fn refuses_a_formation_that_deviates_from_the_procedure() {
 #[test]
 fn refuses_a_formation_whose_hosts_changed_after_planning() {
     let after = |spoil: Spoil| {
-        let mut world = new_hosts(3);
+        let mut world = World::new(3);
         let plan = proposed(&world);
         spoil(&mut world);
         world.prove(plan).map(drop)

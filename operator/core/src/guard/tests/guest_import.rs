@@ -37,8 +37,11 @@ fn refuses_an_import_whose_hosts_changed_while_it_waited_for_approval() {
         let plan = proposed(&world);
         spoil(&mut world);
         let refusal = world.prove(plan).unwrap_err();
-        assert_eq!(refusal.reason(), "ImportUnsafe");
-        assert!(refusal.to_string().contains(message) && !refusal.may_pass(), "{refusal}");
+        assert_eq!(refusal.cause().reason(), "ImportUnsafe");
+        assert!(
+            refusal.to_string().contains(message) && !refusal.cause().is_temporary(),
+            "{refusal}"
+        );
     }
 }
 

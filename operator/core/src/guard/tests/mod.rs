@@ -48,7 +48,7 @@ fn verdict(world: &World, spoil: impl FnOnce(&mut Vec<Stage>)) -> Result<(), Ref
     spoil(&mut plan.stages);
     let verdict = world.prove(plan).map(drop);
     if let Err(refusal) = &verdict {
-        assert!(format!("{refusal:?}").starts_with(refusal.reason()), "{refusal:?}");
+        assert!(format!("{refusal:?}").starts_with(refusal.cause().reason()), "{refusal:?}");
     }
     verdict
 }
@@ -439,7 +439,7 @@ fn refuses_misplaced_actions() {
     refuses!(joining(), Refusal::ActionMisplaced { stage: 1, .. }, |stages| {
         stages[0].actions.insert(host(1), vec![Action::ReceiveAuthkey { generation: 0 }]);
     });
-    refuses!(World::new(2), Refusal::ActionMisplaced { stage: 1, .. }, |stages| {
+    refuses!(World::new(2), Refusal::FormationUnsafe { .. }, |stages| {
         stages[0].actions.insert(host(2), vec![Action::FormCluster {}]);
     });
 }

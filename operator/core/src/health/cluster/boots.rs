@@ -3,7 +3,7 @@
 use super::view::Cluster;
 use crate::health::last_boot::TOGETHER_SECS;
 use crate::reason::code::Code;
-use crate::reason::compat::time_of_reboot;
+use crate::reason::phrases::time_of_reboot;
 use crate::situation::problem::{Problem, Subject};
 
 /// Replaces the last boots of all nodes by one problem, if they ended alike and at about one time.
@@ -22,7 +22,7 @@ pub(super) fn merge(cluster: &mut Cluster<'_>) -> Option<()> {
         let headline = format!("All nodes were reset by the HA watchdog at about {time}");
         let mut merged = Problem::new(Code::ClusterReset, subject, headline)
             .because(format!("The first was {name}:\n{}", first.evidence));
-        merged.set_steps(first.next_steps());
+        merged.set_steps(first.steps.clone());
         merged
     } else {
         let headline =

@@ -12,7 +12,7 @@ use crate::health::host::missing_address;
 use crate::ids::LinkNumber;
 use crate::net::link_quality::{Large, LinkClass, Passage};
 use crate::reason::code::{Code, Severity};
-use crate::reason::compat::counts_outages;
+use crate::reason::phrases::counts_outages;
 use crate::reason::{Means, STEP};
 use crate::situation::host_health::{HostHealth, PathTest};
 use crate::situation::problem::{Problem, Subject, listed};

@@ -27,7 +27,6 @@ use crate::situation::problem::{Problem, without_symptoms};
 use crate::situation::{NoSpec, Situation};
 
 /// Lists what is wrong with the cluster that `config` describes, the most urgent problem first.
-#[must_use]
 pub fn find_problems(
     config: &Config,
     situation: Situation<'_, NoSpec>,
@@ -93,7 +92,7 @@ fn advise_repair(cluster: &Cluster<'_>, name: &str, problem: &mut Problem) {
         problem.set_steps(vec![repair("restore that address, or follow the new one with ")]);
     } else if problem.code == Code::GuestChangesLost || problem.is_of_own_authority() {
         let first = vec![repair("run "), Step::new(". Without the server, ", Means::Manual)];
-        problem.set_steps([first, problem.next_steps()].concat());
+        problem.set_steps([first, problem.steps.clone()].concat());
     } else if lacks_brace(cluster, problem) {
         problem.set_steps(vec![repair("restore the missing brace with ")]);
     }

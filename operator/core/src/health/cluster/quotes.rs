@@ -34,7 +34,7 @@ pub(super) fn add(cluster: &Cluster<'_>, problem: &mut Problem) {
         }
     }
     if let Some(words) = first_step(problem.code).filter(|_| !quoted.is_empty()) {
-        problem.set_steps([vec![Step::new(words, Means::Manual)], problem.next_steps()].concat());
+        problem.set_steps([vec![Step::new(words, Means::Manual)], problem.steps.clone()].concat());
     }
 }
 

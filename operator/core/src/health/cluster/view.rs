@@ -17,7 +17,6 @@ use crate::situation::{NoSpec, Situation};
 
 /// Whose reports a diagnosis has, and how its commands name the cluster.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent of each other")]
 pub struct Scope {
     /// The reports of all enrolled agents are there, so a missing one is a fact.
@@ -39,13 +38,10 @@ pub struct Scope {
     /// A change has begun and has not ended.
     pub is_changing: bool,
     /// The nodes without a report that answer at their management address.
-    #[doc(hidden)]
     pub answering: BTreeSet<String>,
     /// The paths to nodes without a report on which ARP is answered, but neither ping nor TCP.
-    #[doc(hidden)]
     pub answering_only_arp: BTreeSet<(LinkNumber, NodeId)>,
     /// What corosync-qnetd has logged on the witness.
-    #[doc(hidden)]
     pub witness_warnings: Vec<Warning>,
 }
 
@@ -111,7 +107,7 @@ pub(super) struct Cluster<'a> {
 
 impl<'a> Cluster<'a> {
     pub fn new(config: &'a Config, situation: Situation<'a, NoSpec>, scope: &'a Scope) -> Self {
-        let Situation { observed, health, .. } = situation;
+        let observed = situation.observed;
         let member = |node: &'a Node| {
             let name = node.name.as_str();
             let mut hosts = observed.hosts.iter();
@@ -120,13 +116,12 @@ impl<'a> Cluster<'a> {
                 host.or_else(|| hosts.find(|(host, _)| host.as_str().eq_ignore_ascii_case(name)));
             let is_current = |view: &&HostView| observed.freshness(view) == Freshness::Current;
             let view = host.map(|(_, view)| view).filter(is_current);
-            let health =
-                host.filter(|(_, view)| view.connected).and_then(|(host, _)| health.get(host));
+            let health = host.filter(|(_, view)| view.connected).map(|(_, view)| &view.health);
             Member { node, host, view, health }
         };
         let members = config.nodes.iter().map(member).collect();
         let renames = situation.open_renames().collect();
-        let guests = GuestTable::new(observed, health);
+        let guests = GuestTable::new(observed);
         let found = scope.relayed.clone();
         let mut cluster = Self { config, observed, scope, renames, members, guests, found };
         for at in 0..cluster.members.len() {

@@ -5,7 +5,7 @@ use super::units::start_command;
 use crate::pve::ha::HaState;
 use crate::pve::references::ReferenceKind;
 use crate::reason::code::Code;
-use crate::reason::compat::reports_late_host;
+use crate::reason::phrases::reports_late_host;
 use crate::reason::{Means, STEP};
 use crate::situation::problem::{Problem, Subject, listed};
 

@@ -26,7 +26,6 @@ use crate::situation::problem::{Problem, Subject};
 
 /// Everything that one host knows about itself.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct HostFacts<'a> {
     /// The last observation.
     pub state: &'a HostState,
@@ -43,40 +42,29 @@ pub struct HostFacts<'a> {
     /// The name of the `PveHost`, and the host name of another machine that writes its status.
     pub twin: Option<(&'a str, &'a str)>,
     /// What the history of /etc/pve has found.
-    #[doc(hidden)]
     pub history: Option<&'a HistoryReport>,
     /// What it knows about the causes of its lost writes.
-    #[doc(hidden)]
     pub loss_details: Option<&'a LossDetails>,
     /// Those of [`Inspection::stray_guests`] that another node runs too, each with that node.
-    #[doc(hidden)]
     pub running_elsewhere: Option<&'a BTreeMap<u32, String>>,
     /// What the trials have shown. `None` on a host that cannot run them.
-    #[doc(hidden)]
     pub trials: Option<&'a trials::Report>,
     /// What the other nodes have logged about the trials that fail.
-    #[doc(hidden)]
     pub server_logs: Option<&'a ServerLogs>,
     /// What the host has noticed at its own end of the paths on which nothing answers.
-    #[doc(hidden)]
     pub link_evidence: Option<&'a BTreeMap<(LinkNumber, NodeId), String>>,
     /// How the previous boot ended.
-    #[doc(hidden)]
     pub last_boot: Option<&'a LastBoot>,
     /// What a release of the held guests would start, and what stands in its way here.
-    #[doc(hidden)]
     pub hold: Option<&'a HoldReport>,
     /// The machines from before a rebuild.
-    #[doc(hidden)]
     pub sightings: Option<&'a Sightings>,
     /// The nodes that the jobs, storages and HA rules name.
-    #[doc(hidden)]
     pub named_nodes: Option<&'a NamedNodes>,
 }
 
 impl<'a> HostFacts<'a> {
     /// The facts of a host on which nothing hangs.
-    #[must_use]
     pub const fn new(
         state: &'a HostState,
         inspection: &'a Inspection,
@@ -112,7 +100,6 @@ impl<'a> HostFacts<'a> {
     }
 
     /// This host's entry in the nodelist. A renamed host is found by its address.
-    #[must_use]
     pub fn node(&self) -> Option<&'a Node> {
         let nodes = &self.config()?.nodes;
         let is_own = |text: &String| text.parse().is_ok_and(|ip| self.interface_of(ip).is_some());
@@ -121,8 +108,6 @@ impl<'a> HostFacts<'a> {
     }
 
     /// The new value of [`Ledger::own_addresses`]. `None` unless the host has the address of each link.
-    #[doc(hidden)]
-    #[must_use]
     pub fn addresses_to_remember(&self) -> Option<BTreeSet<IpAddr>> {
         for listed in self.node()?.addresses.values() {
             self.interface_of(self.resolve(listed)?)?;
@@ -153,8 +138,6 @@ impl<'a> HostFacts<'a> {
     }
 
     /// Whether the files in /etc/pve are the cluster's current ones.
-    #[doc(hidden)]
-    #[must_use]
     pub const fn has_current_files(&self) -> bool {
         let Inspection { has_left_group, is_in_local_mode, .. } = self.inspection;
         self.state.writable && !self.pmxcfs_hangs && !*has_left_group && !*is_in_local_mode
@@ -163,13 +146,11 @@ impl<'a> HostFacts<'a> {
 
 /// The facts that no decision about a change needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts about one host")]
 pub struct Inspection {
     /// The interfaces that have an address, by name.
     pub interfaces: BTreeMap<String, Interface>,
     /// The link addresses whose network cards are in /etc/network/interfaces, and not in the kernel.
-    #[doc(hidden)]
     pub missing_cards: BTreeMap<IpAddr, MissingCard>,
     /// The MAC addresses of other machines that use one of the node's link addresses.
     pub duplicates: BTreeMap<IpAddr, String>,
@@ -199,38 +180,29 @@ pub struct Inspection {
     /// pmxcfs was started with `-l`, although its database has a corosync.conf.
     pub is_in_local_mode: bool,
     /// pmxcfs runs, and the write-ahead log of its database no longer exists.
-    #[doc(hidden)]
     pub is_log_deleted: bool,
     /// /etc/corosync/authkey may exist, but cannot be read.
-    #[doc(hidden)]
     pub is_authkey_unreadable: bool,
     /// Why this host's last attempt at the outside copy has failed.
-    #[doc(hidden)]
     pub copy_failure: Option<String>,
     /// Why the copies that this host writes would be lost together with the cluster.
-    #[doc(hidden)]
     pub copy_weakness: Option<String>,
     /// The paths of the recovery sheets in root's home directory.
     pub sheets: BTreeSet<String>,
     /// A copy was restored, and the administrator has not yet let the guests start.
-    #[doc(hidden)]
     pub are_guests_held: bool,
     /// The file system of config.db.
     pub disk: Option<DiskSpace>,
     /// That file system is mounted read-only.
     pub is_disk_read_only: bool,
     /// The host's mounts are unreadable, so that file system may be read-only.
-    #[doc(hidden)]
     pub is_mount_unknown: bool,
     /// corosync keeps its state on that file system too.
-    #[doc(hidden)]
     pub is_disk_shared: bool,
     /// The programs that would not start.
-    #[doc(hidden)]
     pub program_faults: BTreeMap<Program, ProgramFault>,
     /// The units of [`Self::stopped_daemons`], and those of an sshd or a corosync-qdevice that
     /// does not work.
-    #[doc(hidden)]
     pub ended_daemons: BTreeMap<String, UnitState>,
     /// This node's address in /etc/pve/.members.
     pub announced_address: Option<IpAddr>,
@@ -244,13 +216,10 @@ pub struct Inspection {
     pub unstarted_guests: Vec<u32>,
     /// The guests that run here although this node lacks their configuration, each with the node that
     /// has it. A guest that migrates is not among them.
-    #[doc(hidden)]
     pub stray_guests: BTreeMap<u32, Option<String>>,
     /// The HA resources that are not in their requested state.
-    #[doc(hidden)]
     pub unreached_resources: Vec<Unreached>,
     /// What those two would need, and could not be read.
-    #[doc(hidden)]
     pub unreadable: BTreeSet<Unreadable>,
     /// HA's status is unreadable, or this node's LRM has stopped writing its own.
     pub is_ha_stalled: bool,
@@ -268,8 +237,6 @@ pub struct Inspection {
 
 /// A source of the checks on guests that answers with an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-#[doc(hidden)]
 pub enum Unreadable {
     /// The guests that run on this host.
     Processes,
@@ -281,7 +248,6 @@ pub enum Unreadable {
 
 /// A network interface with what lies below it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Interface {
     /// It is switched on.
     pub is_up: bool,
@@ -307,7 +273,6 @@ pub struct Interface {
 
 /// The way that the kernel chooses to an address.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Route {
     /// The interface through which the packets leave.
     pub interface: String,
@@ -328,7 +293,6 @@ pub struct Bond {
 
 /// A systemd unit whose daemon does not work.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct UnitState {
     /// It is masked.
     pub is_masked: bool,
@@ -337,14 +301,11 @@ pub struct UnitState {
     /// The last log lines of that run, if it failed.
     pub log: Vec<String>,
     /// The failed units that it needs, by name.
-    #[doc(hidden)]
     pub failed_needs: BTreeMap<String, Self>,
 }
 
 /// The program of a daemon that a cluster needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-#[doc(hidden)]
 pub enum Program {
     Corosync,
     Pmxcfs,
@@ -354,7 +315,6 @@ pub enum Program {
 
 impl Program {
     /// The name of its file.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Corosync => "corosync",
@@ -365,7 +325,6 @@ impl Program {
     }
 
     /// The name of its unit.
-    #[must_use]
     pub const fn unit(self) -> &'static str {
         match self {
             Self::Corosync => "corosync",
@@ -385,8 +344,6 @@ impl Program {
 
 /// Why a program would not start.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-#[doc(hidden)]
 pub enum ProgramFault {
     Missing,
     /// With its path.
@@ -398,7 +355,6 @@ pub enum ProgramFault {
 impl TrustFiles {
     /// The authority that has issued pve-ssl.pem, if that is neither the cluster's nor one that
     /// `pvecm ca rotate` has replaced.
-    #[must_use]
     pub fn foreign_issuer(&self) -> Option<&str> {
         let NodeCertificates { authority, node, .. } = self.certificates.as_ref()?;
         let issuer = &node.as_ref()?.issuer;
@@ -411,7 +367,6 @@ impl TrustFiles {
 
 impl UnitState {
     /// Whether pmxcfs has logged that `SQLite` or its own checks reject config.db.
-    #[must_use]
     pub fn cannot_open_database(&self) -> bool {
         self.log.iter().any(|line| line.contains("unable to open database"))
     }
@@ -428,7 +383,6 @@ pub struct DiskSpace {
 
 /// The files by which the nodes trust each other.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TrustFiles {
     /// The public RSA host key.
     pub host_key: Option<String>,
@@ -445,7 +399,6 @@ pub struct TrustFiles {
     /// For how many seconds each certificate of the node was issued, by the name of its file.
     pub lifetimes: BTreeMap<String, i64>,
     /// The cluster's certificate authority has no extension `keyUsage`.
-    #[doc(hidden)]
     pub lacks_key_usage: bool,
 }
 

@@ -3,7 +3,7 @@
 use super::facts::HostFacts;
 use crate::health::last_boot::{Ending, LISTED_SECS, LastBoot, Trouble};
 use crate::reason::code::Code;
-use crate::reason::compat::AT;
+use crate::reason::phrases::AT;
 use crate::reason::{Means, Step, TimelineEntry};
 use crate::situation::problem::{Problem, Subject};
 

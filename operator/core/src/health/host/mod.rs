@@ -21,7 +21,6 @@ pub use facts::{
     Bond, Certificate, DiskSpace, HostFacts, Inspection, Interface, NodeCertificates, Program,
     ProgramFault, Route, TrustFiles, UnitState, Unreadable,
 };
-#[doc(hidden)]
 pub use trials::failed_trial;
 
 pub(super) use corosync::{START as START_COROSYNC, fetch_authkey};
@@ -31,7 +30,6 @@ pub(super) use trials::headline as trial_headline;
 use crate::situation::problem::{Problem, without_symptoms};
 
 /// What is wrong with this host. It need not be a member.
-#[must_use]
 pub fn findings(facts: &HostFacts<'_>) -> Vec<Problem> {
     // Any other advice would help an old system disk to meet the rebuilt cluster, or make a removed
     // node give up its database.

@@ -41,7 +41,6 @@ pub(in crate::health) fn headline(code: Code, port: &str, from: &str, to: &str) 
 }
 
 /// The problem of a trial of the node `own`. `log` is what the far end has logged about it.
-#[must_use]
 pub fn failed_trial(own: &str, trial: &Trial, failure: &Failure, log: &str) -> Problem {
     let Trial { node, function, address } = trial;
     let Failure { stop, error } = failure;

@@ -5,7 +5,7 @@ use super::units::broken_package;
 use crate::health::trials::{Function, Stop};
 use crate::node::root_keys::key_data;
 use crate::reason::code::Code;
-use crate::reason::compat::cause_and_fix;
+use crate::reason::phrases::cause_and_fix;
 use crate::situation::problem::{AUTHORITY_FILE, Problem, Subject, listed};
 
 const DAY: i64 = 86_400;

@@ -13,8 +13,6 @@ pub(super) fn start_command(unit: &str) -> String {
 
 impl UnitState {
     /// How its last run failed, with its last errors.
-    #[doc(hidden)]
-    #[must_use]
     pub fn quoted_failure(&self) -> Option<String> {
         let failure = self.failure.as_ref()?;
         let errors = quote_errors(&self.log);

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::LinkNumber;
 use crate::node::state::HostState;
 use crate::pve::ha::HaState;
-use crate::reason::{TimelineEntry, compat};
+use crate::reason::TimelineEntry;
 
 /// A reboot stays in the status over a weekend, and is in the history afterwards.
 pub const LISTED_SECS: i64 = 3 * 86_400;
@@ -53,7 +53,6 @@ pub enum Trouble {
 
 impl Trouble {
     /// The troubles that an observation of a member shows by itself.
-    #[must_use]
     pub fn of(state: &HostState) -> BTreeSet<Self> {
         let mut found = BTreeSet::new();
         let Some(config) = state.disk_conf.as_ref().and_then(|file| file.config()) else {
@@ -197,7 +196,11 @@ pub struct LastBoot {
 impl LastBoot {
     pub(super) fn events(&self) -> Vec<TimelineEntry> {
         let lines = self.timeline.iter().map(String::as_str);
-        if self.events.is_empty() { compat::timeline(lines) } else { self.events.clone() }
+        if self.events.is_empty() {
+            lines.map(TimelineEntry::remark).collect()
+        } else {
+            self.events.clone()
+        }
     }
 }
 
@@ -230,7 +233,6 @@ impl JournalEnd {
 
 impl Record {
     /// The record of a boot without an earlier one.
-    #[must_use]
     pub fn first(boot_id: String) -> Self {
         Self { boot_id, is_starting: true, ..Self::default() }
     }
@@ -272,7 +274,6 @@ impl Record {
 
     /// Judges how this record's boot ended, and begins the record of the next one. `local` gives the
     /// local time and date of a moment.
-    #[must_use]
     pub fn followed_by(
         &self,
         boot_id: String,

@@ -35,7 +35,8 @@ fn a_reset_has_its_time_and_only_the_troubles_that_led_to_it() {
     let expected = ["1000  link 0, its only link, began to lose packets", "1018  it lost quorum"];
     assert_eq!(boot.timeline, expected);
     assert_eq!(boot.events[1], TimelineEntry::event("1018", "it lost quorum"));
-    assert_eq!(LastBoot { events: Vec::new(), ..boot.clone() }.events(), boot.events);
+    let only_lines = LastBoot { events: Vec::new(), ..boot.clone() };
+    assert_eq!(only_lines.events(), expected.map(TimelineEntry::remark));
     assert_eq!(boot.cause, Some(Trouble::NoQuorum));
 }
 

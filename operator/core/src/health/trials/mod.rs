@@ -30,7 +30,6 @@ pub enum Function {
 
 impl Function {
     /// The daemon that answers.
-    #[must_use]
     pub const fn server(self) -> Server {
         match self {
             Self::Proxy => Server::Pveproxy,
@@ -91,7 +90,6 @@ impl Failure {
     }
 
     /// Quotes all that OpenSSH's client has printed. Its last line says how far it came.
-    #[must_use]
     pub fn of_ssh(output: &str) -> Self {
         let last = output.trim_end().lines().last().unwrap_or_default();
         let connection = last.strip_prefix("ssh: connect to host ");
@@ -120,7 +118,6 @@ impl Failure {
     }
 
     /// Whether sshd has seen the login. It then logs the failure, and fail2ban may count it.
-    #[must_use]
     pub const fn has_reached_daemon(&self) -> bool {
         !matches!(self.stop, Stop::NoAnswer(_) | Stop::Refused)
     }
@@ -142,7 +139,6 @@ pub struct Report {
 
 impl Report {
     /// How a trial of a node has failed.
-    #[must_use]
     pub fn stop(&self, node: &str, function: Function) -> Option<Stop> {
         let is_meant = |trial: &Trial| trial.node == node && trial.function == function;
         self.failures.iter().find(|(trial, _)| is_meant(trial)).map(|(_, failure)| failure.stop)

@@ -220,19 +220,16 @@ impl Schedule {
     }
 
     /// Whether every trial that something has made due has its result.
-    #[must_use]
     pub fn is_settled(&self) -> bool {
         self.current().all(|(_, entry)| !entry.is_owed)
     }
 
     /// The trials with the nodes that are ready, and whether each has passed.
-    #[must_use]
     pub fn has_passed(&self) -> BTreeMap<Trial, bool> {
         self.current().map(|(trial, entry)| (trial.clone(), entry.has_passed)).collect()
     }
 
     /// The failures that have lasted, with the nodes that are ready.
-    #[must_use]
     pub fn failures(&self) -> BTreeMap<Trial, Failure> {
         let lasted = |(trial, entry): (&Trial, &Entry)| {
             let failing = entry.failure.as_ref().filter(|it| it.has_lasted)?;

@@ -6,8 +6,8 @@ use std::net::IpAddr;
 use crate::change::{HostEdit, Risk};
 use crate::ids::HostName;
 use crate::kinds::common::guard::input::GuardInput;
+use crate::reason::Cause;
 use crate::reason::refusal::Refusal;
-use crate::reason::{Cause, Veto};
 use crate::situation::host_setup::{HostSetup, Rename};
 use crate::situation::observed::HostView;
 
@@ -70,12 +70,8 @@ pub(crate) fn check_address_edits(case: &GuardInput<'_>) -> Result<(), Refusal> 
 
 /// Prevents an address or a name that the administrator does not expect, and the loss of the
 /// management address that the spec asks for.
-pub(crate) fn check_edits_wanted(case: &GuardInput<'_>) -> Result<(), Veto> {
+pub(crate) fn check_edits_wanted(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let setup = case.situation.setup;
-    // The released `guard` has no such input. Hosts that have not allowed edits refuse them anyway.
-    if *setup == HostSetup::NONE {
-        return Ok(());
-    }
     for (host, action) in case.steps.iter().flat_map(|step| step.stage.host_actions()) {
         let is_wanted = match &action.edit {
             HostEdit::AddAddress { address, replaces: None, mtu, .. } => {
@@ -91,7 +87,8 @@ pub(crate) fn check_edits_wanted(case: &GuardInput<'_>) -> Result<(), Veto> {
                     && *gateway == setup.management.gateway
             }
             HostEdit::RemoveAddresses { addresses } => {
-                let in_use = setup.settings.get(host).and_then(|settings| settings.name_address);
+                let view = case.situation.observed.hosts.get(host);
+                let in_use = view.and_then(|view| view.settings.as_ref()?.name_address);
                 let mut needed = setup.management.addresses.get(host).into_iter().chain(&in_use);
                 !needed.any(|address| addresses.contains(address))
             }
@@ -103,7 +100,7 @@ pub(crate) fn check_edits_wanted(case: &GuardInput<'_>) -> Result<(), Veto> {
         if !is_wanted {
             let why =
                 "is to edit its addresses or its name in a way that the spec does not ask for";
-            return Err(Veto::of_host(Cause::EditUnwanted, host, why));
+            return Err(Refusal::of_host(Cause::EditUnwanted, host, why));
         }
     }
     Ok(())

@@ -42,7 +42,6 @@ pub struct Interface<'a> {
 
 impl Interface<'_> {
     /// Switches it on. An interface that is down finds no carrier.
-    #[must_use]
     pub fn up(&self) -> Option<[KernelStep; 2]> {
         (!self.is_up).then(|| {
             [true, false].map(|up| KernelStep::Link { interface: self.name.to_owned(), up })

@@ -14,7 +14,6 @@ use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::host_stage::{add_stage, allowing, on_all_members};
 use crate::net::host_files::EditRefusal;
 use crate::pve::datacenter::Traffic;
-use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Cure, Field, Means, Obstacle, Remark, STEP};
 use crate::situation::Situation;
 use crate::situation::host_setup::{HostSetup, Network, is_usable, with_host_part};
@@ -48,7 +47,7 @@ pub(crate) fn add(context: PlanContext<'_>) -> Planned {
         let all: Result<Vec<_>, _> =
             hosts(context).map(|it| in_network(context, network, it)).collect();
         let all = all?;
-        refuse_unusable_interfaces(context.situation, &all)?;
+        refuse_unusable_interfaces(&all)?;
         if let Some(plan) = add_all(context, &all, network.mtu)? {
             return Ok(Some(plan));
         }
@@ -58,14 +57,13 @@ pub(crate) fn add(context: PlanContext<'_>) -> Planned {
 }
 
 /// The hosts would find this in the change's first stage, and roll it back.
-fn refuse_unusable_interfaces(
-    situation: Situation<'_>,
-    all: &[Wanted<'_>],
-) -> Result<(), Obstacle> {
+fn refuse_unusable_interfaces(all: &[Wanted<'_>]) -> Result<(), Obstacle> {
     let mut nodes_by_fault: BTreeMap<String, Vec<&NodeName>> = BTreeMap::new();
     for Wanted { member, interface, .. } in all.iter().filter(|it| it.is_due) {
-        let reported = situation.health.get(&member.node.host).map(|it| &it.interfaces);
-        let Some(reported) = reported.filter(|it| !it.is_empty()) else { continue };
+        let reported = &member.view.health.interfaces;
+        if reported.is_empty() {
+            continue;
+        }
         let fault = match reported.get(interface) {
             Some(None) => continue,
             Some(Some(master)) => {
@@ -85,13 +83,13 @@ fn refuse_unusable_interfaces(
     obstacles.reduce(Obstacle::along_with).map_or(Ok(()), Err)
 }
 
-fn name_address(setup: &HostSetup, Member { node, view }: Member<'_>) -> Result<IpNet, Obstacle> {
-    setup.name_address(&node.host, view).ok_or_else(|| {
+fn name_address(Member { node, view }: Member<'_>) -> Result<IpNet, Obstacle> {
+    view.name_address().ok_or_else(|| {
         let message = format!(
             "the name {} resolves to no address of {}; correct /etc/hosts there",
             node.name, node.host
         );
-        Obstacle::new(Blocker::NameNotResolved, message)
+        Obstacle::new(Cause::NameNotResolved, message)
     })
 }
 
@@ -112,14 +110,13 @@ fn in_network<'a>(
     wanted: &Network,
     member: Member<'a>,
 ) -> Result<Wanted<'a>, Obstacle> {
-    let setup = context.situation.setup;
     let host = &member.node.host;
     let network = wanted.network;
     let known =
         wanted.addresses.get(host).copied().or_else(|| member.view.addresses_in(&network).next());
     let address = known.map_or_else(
         || {
-            let now = name_address(setup, member)?;
+            let now = name_address(member)?;
             with_host_part(network, now)
                 .ok_or_else(|| does_not_fit(member, now, network, "interfaces"))
         },
@@ -128,7 +125,8 @@ fn in_network<'a>(
     let has_it = interface_of(member, address);
     let interface =
         has_it.or_else(|| wanted.interfaces.get(host)).unwrap_or(&wanted.interface).clone();
-    let mtu = setup.settings.get(host).map(|it| it.mtus.get(&interface).copied().unwrap_or(1500));
+    let mtu =
+        member.view.settings.as_ref().map(|it| it.mtus.get(&interface).copied().unwrap_or(1500));
     let changes_mtu = wanted.mtu.zip(mtu).is_some_and(|(wanted, now)| wanted != now);
     let link = member
         .view
@@ -169,7 +167,7 @@ fn in_management<'a>(
     if management.network.is_none() && !management.addresses.contains_key(host) {
         return Ok(None);
     }
-    let now = name_address(setup, member)?;
+    let now = name_address(member)?;
     let network = management.network.unwrap_or_else(|| now.trunc());
     let to = setup.management_address(host, member.view);
     let to = to.ok_or_else(|| does_not_fit(member, now, network, "managementAddress"))?;
@@ -183,7 +181,7 @@ fn in_management<'a>(
         );
         return Err(Obstacle::new(Cause::AddressUnusable, message).cured_by([cure.into(), help]));
     }
-    let is_due = to != now.addr() && !setup.moving(host).contains(&to);
+    let is_due = to != now.addr() && !member.view.moving().contains(&to);
     let interface = interface_of(member, now.addr()).cloned().unwrap_or_default();
     let address = IpNet::new_assert(to, network.prefix_len());
     Ok(Some(Wanted { member, interface, address, replaces: Some(now.addr()), is_due }))
@@ -195,7 +193,7 @@ fn add_all(context: PlanContext<'_>, all: &[Wanted<'_>], mtu: Option<u32>) -> Pl
     let Some((_, first)) = due.first() else { return Ok(None) };
     let mut edits = Vec::new();
     for (at, Wanted { member, interface, address, replaces, .. }) in due.iter().copied() {
-        allowing(setup, *member)?;
+        allowing(*member)?;
         let has_it = |other: &Member<'_>| {
             interface_of(*other, address.addr()).is_some()
                 || all.iter().any(|it| it.member.node == other.node && it.address == *address)
@@ -207,7 +205,7 @@ fn add_all(context: PlanContext<'_>, all: &[Wanted<'_>], mtu: Option<u32>) -> Pl
                 other.node.host,
                 address.addr()
             );
-            return Obstacle::stop(Blocker::AddressTaken, message);
+            return Obstacle::stop(Cause::AddressTaken, message);
         }
         let others = all[at + 1..].iter().chain(&all[..at]).map(|it| it.address.addr());
         let peers = others.filter(|ip| address.contains(ip)).take(MOST_PEERS).collect();
@@ -260,17 +258,16 @@ pub(crate) fn finish(context: PlanContext<'_>) -> Planned {
     let setup = context.situation.setup;
     let mut moves = Vec::new();
     for (_, member) in context.baseline.up() {
-        let host = &member.node.host;
         let gateway = setup.management.gateway;
-        let Some((wanted, settings)) = in_management(setup, *member)?.zip(setup.settings.get(host))
+        let Some((wanted, settings)) =
+            in_management(setup, *member)?.zip(member.view.settings.as_ref())
         else {
             continue;
         };
         let to = wanted.address.addr();
         let former: Vec<_> = settings.moving.iter().copied().filter(|ip| *ip != to).collect();
         // Each host commits its /etc/hosts alone, so one may have lost power while the others finished.
-        let mut peers =
-            context.baseline.up().filter_map(|(_, peer)| setup.settings.get(&peer.node.host));
+        let mut peers = context.baseline.up().filter_map(|(_, peer)| peer.view.settings.as_ref());
         let is_in_use = wanted.replaces == Some(to)
             && !peers.any(|peer| peer.lists(&member.node.name, &former))
             && settings.moving.first().is_none_or(|first| *first == to)
@@ -326,7 +323,7 @@ fn refuse_users(context: PlanContext<'_>, moving: &Move<'_>) -> Result<(), Obsta
                 return in_use(&format!("the {} network", traffic.key()), cure);
             }
         }
-        let mut gateways = setup.settings.get(&node.host).into_iter().flat_map(|it| &it.gateways);
+        let mut gateways = view.settings.iter().flat_map(|it| &it.gateways);
         let lost = gateways.find(|ip| old.contains(*ip) && !to.contains(*ip));
         if let Some(gateway) = lost.filter(|_| setup.management.gateway.is_none()) {
             let cure = Field::of_cluster("management.gateway").choose();
@@ -363,7 +360,7 @@ fn switch(mut builder: PlanBuilder<'_>, moves: &[&Move<'_>]) -> Plan<Proposed> {
 /// Proxmox VE's firewall admits the network of the node's management address by default.
 pub fn lost_access(situation: Situation<'_>, name: &NodeName, to: IpAddr) -> Option<Remark> {
     let node = situation.desired.nodes.iter().find(|node| node.name == *name)?;
-    let rehearsals = situation.health.get(&node.host)?.rehearsals.iter().flatten();
+    let rehearsals = situation.observed.hosts.get(&node.host)?.health.rehearsals.iter().flatten();
     let mut moves =
         rehearsals.filter(|it| it.shuts_out_former_network).flat_map(|it| &it.intent.moves);
     let former = moves.find(|it| it.to.addr() == to)?.from.trunc();

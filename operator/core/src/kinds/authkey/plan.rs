@@ -12,8 +12,8 @@ use crate::ids::HostName;
 use crate::kinds::common::plan::baseline::{Baseline, Member, sealing_key};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::removed_nodes::is_key_lost;
 
@@ -65,7 +65,7 @@ pub fn refuse_differing(context: PlanContext<'_>) -> Result<(), Obstacle> {
                 "{host} and {first} have different authkeys; the next reload would drop one of \
                  them from the cluster"
             );
-            Obstacle::stop(Blocker::AuthkeysDiffer, message)
+            Obstacle::stop(Cause::AuthkeysDiffer, message)
         }
         None => Ok(()),
     }
@@ -88,14 +88,14 @@ fn refuse_unknown(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     if baseline.config.key_elsewhere {
         let message = "cannot rotate the authkey: corosync.conf has its own `key` or `keyfile`, \
                        which is not managed";
-        return Obstacle::stop(Blocker::AuthkeyElsewhere, message);
+        return Obstacle::stop(Cause::AuthkeyElsewhere, message);
     }
     match baseline.members().map(|(_, member)| member).find(|member| member.view.authkey.is_none())
     {
         Some(member) => {
             let host = &member.node.host;
             let message = format!("{host} has no authkey, or has not reported it yet");
-            Obstacle::stop(Blocker::AuthkeyUnknown, message)
+            Obstacle::stop(Cause::AuthkeyUnknown, message)
         }
         None => Ok(()),
     }

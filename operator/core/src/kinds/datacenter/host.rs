@@ -17,7 +17,6 @@ use crate::protocol::WhichConfig;
 
 /// Identifies `found` as the stage's old or new file. Returns `None` for other stage types. Both
 /// files come from the agent's state file (ledger), so this also works after a restart.
-#[must_use]
 pub fn which(pending: &Pending, found: Option<&[u8]>) -> Option<WhichConfig> {
     (pending.stage.kind() == StageKind::Datacenter).then(|| match (found, files(pending)) {
         (Some(found), Ok(files)) => files.which(found),
@@ -44,7 +43,6 @@ pub fn files(pending: &Pending) -> Result<Files<'_>, CheckFailure> {
 
 impl Files<'_> {
     /// Identifies `found` as the old or the new file.
-    #[must_use]
     pub fn which(&self, found: &[u8]) -> WhichConfig {
         if found == self.new {
             WhichConfig::New

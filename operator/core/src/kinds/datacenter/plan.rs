@@ -17,8 +17,8 @@ use crate::kinds::common::plan::baseline::{Baseline, Member, MemberState};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::pve::datacenter::{DatacenterView, DatacenterWrite, Lines, Traffic, TransferWish};
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::join_requirements::REPLICATION_SINCE;
@@ -61,7 +61,7 @@ fn refuse_ignored(desired: &DesiredCluster, baseline: &Baseline<'_>) -> Result<(
         "spec.replication needs pve-cluster {major}.{minor}.{patch} or later, but {outdated}: \
          remove it from the spec, and spec.migration applies to replication too"
     );
-    Obstacle::stop(Blocker::ReplicationNotSupported, message)
+    Obstacle::stop(Cause::ReplicationNotSupported, message)
 }
 
 /// Describes the change for the report.
@@ -103,7 +103,7 @@ pub fn plan(
         })
         .collect();
     if !faults.is_empty() {
-        return Obstacle::stop(Blocker::TransferNetworkUnfit, faults.join("; "));
+        return Obstacle::stop(Cause::TransferNetworkUnfit, faults.join("; "));
     }
     let write = DatacenterWrite { parent: view.digest, lines };
     let mut builder = PlanBuilder::new(context)?;
@@ -119,17 +119,17 @@ fn agreed_file<'a>(baseline: &'a Baseline<'_>) -> Result<&'a DatacenterView, Obs
         let host = &node.host;
         let Some(own) = &view.datacenter else {
             let message = format!("{host} has not reported its datacenter.cfg yet");
-            return Obstacle::stop(Blocker::DatacenterUnknown, message);
+            return Obstacle::stop(Cause::DatacenterUnknown, message);
         };
         let (first, known) = *agreed.get_or_insert((host, own));
         if known.digest != own.digest {
             let message =
                 format!("{first} and {host} have not reported the same datacenter.cfg yet");
-            return Obstacle::stop(Blocker::DatacenterUnknown, message);
+            return Obstacle::stop(Cause::DatacenterUnknown, message);
         }
     }
     agreed.map(|(_, view)| view).ok_or_else(|| {
-        Obstacle::new(Blocker::DatacenterUnknown, "no member has reported its datacenter.cfg yet")
+        Obstacle::new(Cause::DatacenterUnknown, "no member has reported its datacenter.cfg yet")
     })
 }
 
@@ -139,7 +139,7 @@ fn not_understood<T>(traffic: Traffic, why: &str) -> Result<T, Obstacle> {
         "Proxmox VE ignores the invalid `{key}` line in /etc/pve/datacenter.cfg ({why}); correct \
          or remove it"
     );
-    Obstacle::stop(Blocker::DatacenterNotUnderstood, message)
+    Obstacle::stop(Cause::DatacenterNotUnderstood, message)
 }
 
 /// Returns the reasons why these hosts cannot use a network for migration or replication.

@@ -4,35 +4,31 @@ use super::host::{ha_guests, moved_guest};
 use crate::change::{RepairAction, Risk};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::common::guard::repairs::{first_cause, parts};
-use crate::reason::blocker::Blocker;
-use crate::reason::{Cause, Veto};
+use crate::reason::Cause;
+use crate::reason::refusal::Refusal;
 
 /// Prevents a quorate partition from losing a vote, and a guest from running on both sides.
-pub(crate) fn check_detach(case: &GuardInput<'_>) -> Result<(), Veto> {
+pub(crate) fn check_detach(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let (parent, parts) = parts(case, Risk::Dissolution)?;
     let are_all = case.steps.len() == 1 && parts.len() == parent.config.nodes.len();
     parts.iter().try_for_each(|part| {
         let RepairAction::Detach { shared_storages, with_all } = part.action else {
-            return Err(part.misplaced().into());
+            return Err(part.misplaced());
         };
         let host = part.host;
         let view = part.view;
         let is_asked = case.leaves(host) && case.separates(host).as_ref() == Some(shared_storages);
         if !is_asked || *with_all != are_all {
-            return Err(part.misplaced().into());
+            return Err(part.misplaced());
         }
         first_cause(
             host,
             &[
                 (view.quorate, Cause::RepairNotNeeded, "has quorum"),
-                (
-                    view.inventory().is_none(),
-                    Blocker::GuestsUnknown.into(),
-                    "cannot list its guests",
-                ),
+                (view.inventory().is_none(), Cause::GuestsUnknown, "cannot list its guests"),
                 (
                     !view.shared_storages.is_subset(shared_storages),
-                    Blocker::StorageShared.into(),
+                    Cause::StorageShared,
                     "shares a storage with the others",
                 ),
                 (
@@ -45,7 +41,7 @@ pub(crate) fn check_detach(case: &GuardInput<'_>) -> Result<(), Veto> {
                     Cause::GuestWouldRunTwice,
                     "has a guest that another node has too",
                 ),
-                (view.ha.may_reset(), Blocker::HaNotIdle.into(), "runs an HA watchdog"),
+                (view.ha.may_reset(), Cause::HaNotIdle, "runs an HA watchdog"),
             ],
         )
     })

@@ -6,7 +6,6 @@ use crate::kinds::common::plan::baseline::{Member, host_list};
 use crate::kinds::common::plan::repair_stage::{KnownFile, available};
 use crate::kinds::remove::removal_checks::refuse_shared;
 use crate::pve::history::guest::advice;
-use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Obstacle};
 use crate::situation::Situation;
 use crate::situation::separation::separates;
@@ -53,7 +52,7 @@ pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, O
         if view.ha.may_reset() {
             let message =
                 format!("the HA watchdog of {host} is about to reset it; wait until it has booted");
-            return Obstacle::stop(Blocker::HaNotIdle, message);
+            return Obstacle::stop(Cause::HaNotIdle, message);
         }
         stage.actions.insert(host.clone(), vec![Action::Repair(action(member))]);
     }

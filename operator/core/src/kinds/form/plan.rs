@@ -8,7 +8,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Course, Plan, Probe, Proposed, Stage};
 use crate::conf::{ConfError, Formation, LinkOptions, NodeEntry, form};
 use crate::ids::{ConfigVersion, LinkNumber, NodeId};
@@ -18,8 +17,8 @@ use crate::kinds::common::plan::builder::{empty_stage, first_free};
 use crate::kinds::common::plan::preflight::node_id;
 use crate::kinds::common::plan::{addresses, corosync_build, preflight, transport};
 use crate::kinds::join;
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 
@@ -38,7 +37,7 @@ pub fn plan(
     transport::refuse_forming(desired)?;
     corosync_build::refuse_spec(desired, observed)?;
     let Some((first, more)) = nodes.split_first() else {
-        return Obstacle::stop(Blocker::NoVotes, "the spec has no nodes");
+        return Obstacle::stop(Cause::NoVotes, "the spec has no nodes");
     };
     let links = links(desired)?;
     // Check all addresses and hosts now, so that none of them stops the creation halfway.
@@ -53,14 +52,13 @@ pub fn plan(
     }
     preflight::refuse(&faults)?;
     if !desired.nodes.iter().any(|node| node.votes != Some(0)) {
-        return Obstacle::stop(Blocker::NoVotes, "the spec gives no node a vote");
+        return Obstacle::stop(Cause::NoVotes, "the spec gives no node a vote");
     }
     let creation = Creation { desired, observed, links };
     // Only a single join passes on the records of removed nodes, avoids their IDs, and imports
     // guests.
     let is_joint = !more.is_empty()
         && more.iter().all(|member| !member.view.import.is_requested)
-        && nodes.iter().all(|member| member.view.fitness.supports(Feature::JointFormation))
         && observed.tombstones().next().is_none();
     if is_joint {
         return Ok((creation.of_all(nodes, addresses)?, Vec::new()));
@@ -82,7 +80,7 @@ fn links(desired: &DesiredCluster) -> Result<BTreeMap<LinkNumber, LinkOptions>, 
     if links.is_empty() {
         let message =
             "the spec has neither links nor node addresses; a new cluster needs at least one link";
-        return Obstacle::stop(Blocker::AddressMissing, message);
+        return Obstacle::stop(Cause::AddressMissing, message);
     }
     Ok(links)
 }
@@ -219,5 +217,5 @@ impl Creation<'_> {
 
 fn not_formable(error: &ConfError) -> Obstacle {
     let message = format!("the spec does not produce a valid corosync.conf: {error}");
-    Obstacle::new(Blocker::ConfigNotUnderstood, message)
+    Obstacle::new(Cause::ConfigNotUnderstood, message)
 }

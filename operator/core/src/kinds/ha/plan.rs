@@ -11,7 +11,7 @@ use crate::ids::HostName;
 use crate::kinds::common::plan::baseline::{Baseline, Member};
 use crate::kinds::common::plan::builder::empty_stage;
 use crate::pve::ha::{DISARM_SINCE, HaState, STOP_BY_HAND};
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Cure, Field, Obstacle, STEP};
 use crate::situation::desired::{DesiredCluster, HighAvailability};
 
@@ -74,7 +74,7 @@ pub(crate) fn refuse_removal(
         "a member cannot be removed while the HA watchdog is active on {}; {remedy}",
         member.node.host
     );
-    Err(Obstacle::new(Blocker::HaNotIdle, message).cured_by(cure))
+    Err(Obstacle::new(Cause::HaNotIdle, message).cured_by(cure))
 }
 
 /// Returns a running member that would be fenced if it lost quorum.
@@ -113,5 +113,5 @@ fn can_disarm(Member { node, view }: &Member<'_>) -> Result<(), Obstacle> {
         return Ok(());
     };
     let message = format!("high availability cannot be disarmed: {cause}");
-    Err(Obstacle::new(Blocker::HaCannotDisarm, message).cured_by(cure))
+    Err(Obstacle::new(Cause::HaCannotDisarm, message).cured_by(cure))
 }

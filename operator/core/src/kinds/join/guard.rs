@@ -49,7 +49,7 @@ fn fault(
     let may_have_id = |member: &&HostView| {
         member.inventory().is_none_or(|known| !known.guests.is_disjoint(&import.guests))
     };
-    let catalog = case.situation.catalogs.get(host).and_then(HostCatalog::catalog);
+    let catalog = view.catalog.as_ref().and_then(HostCatalog::catalog);
     let needed = Node::new(host.as_str(), view, catalog).needed_storages();
     let has_other_storage =
         |member: &&HostView| !storage::conflicts(&needed, &member.import.storages).is_empty();

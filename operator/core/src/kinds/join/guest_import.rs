@@ -8,8 +8,8 @@ use crate::kinds::common::plan::baseline;
 use crate::kinds::common::plan::baseline::{Baseline, Member};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::pve::guest_import::{GuestImport, ImportState, listed, storage};
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 
@@ -65,9 +65,9 @@ pub fn unfinished(desired: &DesiredCluster, observed: &ObservedCluster) -> Optio
         let view = baseline::view(node, observed).filter(|view| view.connected)?;
         let (blocker, what) = match &view.import.state {
             ImportState::Idle => return None,
-            ImportState::Pending => (Blocker::ImportPending, "is importing its guests".to_owned()),
+            ImportState::Pending => (Cause::ImportPending, "is importing its guests".to_owned()),
             ImportState::Failed(why) => {
-                (Blocker::ImportFailed, format!("failed to import its guests: {why}"))
+                (Cause::ImportFailed, format!("failed to import its guests: {why}"))
             }
         };
         Some(Obstacle::new(blocker, format!("{} {what}", node.host)))

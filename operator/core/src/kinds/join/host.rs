@@ -12,7 +12,6 @@ pub(crate) fn must_stay(view: &CorosyncView, new: &Config, back: &Config) -> boo
 
 /// Whether the members would lose quorum if this joining host stopped corosync now. That ends when
 /// they run the rollback configuration, or when enough of them are back.
-#[must_use]
 pub fn needs_joiner(stage: &Stage, observed: &HostState) -> bool {
     let StageKind::Join { joiners } = stage.kind() else { return false };
     let (Some(config), Some(view)) = (read_config(&stage.config), &observed.corosync) else {

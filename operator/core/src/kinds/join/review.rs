@@ -7,7 +7,7 @@ use crate::change::{Action, Plan, Proposed, Stage};
 use crate::ids::HostName;
 use crate::kinds::common::plan::preflight::guests_unknown;
 use crate::pve::guest_import::listed;
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Field, Obstacle, Remark, STEP, Step};
 use crate::situation::Situation;
 use crate::situation::catalog::{
@@ -50,12 +50,12 @@ impl JoinReview<'_> {
             return Vec::new();
         };
         let members = self.members(start);
-        let members: Vec<_> = members.filter_map(|host| self.node(host, observed)).collect();
+        let members: Vec<_> = members.filter_map(|host| Self::node(host, observed)).collect();
         let mut remarks = Vec::new();
         for (host, _) in start.actions.iter().filter(|(_, actions)| joins(actions)) {
             // In a forecast, a host may join after it has left. Its database then is another one.
             let leaves_first = self.0.observed.hosts.get(host).is_some_and(|view| !view.is_empty());
-            let Some(joiner) = self.node(host, observed).filter(|_| !leaves_first) else {
+            let Some(joiner) = Self::node(host, observed).filter(|_| !leaves_first) else {
                 continue;
             };
             if joiner.view.import.is_requested {
@@ -66,7 +66,7 @@ impl JoinReview<'_> {
                 let conflicts = backup_conflicts(own, cluster, &joiner.view.hostname, false);
                 remarks.extend(self.judge(host, "join", conflicts).transpose());
             }
-            remarks.extend(self.describe(host, joiner, members.first()).into_iter().map(Ok));
+            remarks.extend(Self::describe(host, joiner, members.first()).into_iter().map(Ok));
         }
         remarks
     }
@@ -80,9 +80,9 @@ impl JoinReview<'_> {
         hosts.into_iter()
     }
 
-    fn node<'a>(&'a self, host: &'a HostName, observed: &'a ObservedCluster) -> Option<Node<'a>> {
-        let catalog = self.0.catalogs.get(host).and_then(HostCatalog::catalog);
-        Some(Node::new(host.as_str(), observed.hosts.get(host)?, catalog))
+    fn node<'a>(host: &'a HostName, observed: &'a ObservedCluster) -> Option<Node<'a>> {
+        let view = observed.hosts.get(host)?;
+        Some(Node::new(host.as_str(), view, view.catalog.as_ref().and_then(HostCatalog::catalog)))
     }
 
     /// Compares everything that the guests need, once all of it is known.
@@ -94,12 +94,12 @@ impl JoinReview<'_> {
     ) -> Result<Option<Remark>, Obstacle> {
         let involved =
             |name: &HostName| name == host || members.iter().any(|it| it.host == name.as_str());
-        for (name, _) in self.0.observed.hosts.iter().filter(|(name, _)| involved(name)) {
+        for (name, view) in self.0.observed.hosts.iter().filter(|(name, _)| involved(name)) {
             let member = members.iter().find(|member| member.host == name.as_str());
             if let Some(member) = member.filter(|member| member.view.inventory().is_none()) {
                 return Err(guests_unknown(name, member.view));
             }
-            self.0.catalogs.get(name).map_or(Ok(()), |known| refuse_unknown(host, name, known))?;
+            view.catalog.as_ref().map_or(Ok(()), |known| refuse_unknown(host, name, known))?;
         }
         self.judge(host, "join with its guests", join_conflicts(joiner, members))
     }
@@ -112,7 +112,8 @@ impl JoinReview<'_> {
         conflicts: Vec<Conflict>,
     ) -> Result<Option<Remark>, Obstacle> {
         let nothing = BTreeSet::new();
-        let accepted = self.0.catalogs.get(host).map_or(&nothing, |known| &known.accepted);
+        let known = self.0.observed.hosts.get(host).and_then(|view| view.catalog.as_ref());
+        let accepted = known.map_or(&nothing, |known| &known.accepted);
         let (accepted, open): (Vec<_>, Vec<_>) =
             conflicts.into_iter().partition(|it| it.is_accepted(accepted));
         if let Some((first, others)) = open.split_first() {
@@ -122,11 +123,11 @@ impl JoinReview<'_> {
         Ok((!names.is_empty()).then(|| Remark::loss(format!("accepted losses: {names}"))))
     }
 
-    fn describe(self, host: &HostName, joiner: Node<'_>, member: Option<&Node<'_>>) -> Vec<Remark> {
+    fn describe(host: &HostName, joiner: Node<'_>, member: Option<&Node<'_>>) -> Vec<Remark> {
         let Some((own, cluster)) = joiner.catalog.zip(member.and_then(|member| member.catalog))
         else {
             let unknown = Remark::loss(format!("the settings that {host} loses are not known"));
-            return self.0.catalogs.contains_key(host).then_some(unknown).into_iter().collect();
+            return joiner.view.catalog.is_some().then_some(unknown).into_iter().collect();
         };
         let node = &joiner.view.hostname;
         let lost = losses(own, cluster, node, joiner.view.import.is_requested);
@@ -154,23 +155,16 @@ fn starts_joiner(stage: &Stage) -> bool {
 }
 
 fn refuse_unknown(joiner: &HostName, host: &HostName, known: &HostCatalog) -> Result<(), Obstacle> {
-    let (blocker, why) = match &known.report {
+    let (cause, why) = match &known.report {
         CatalogReport::Read(_) => return Ok(()),
-        CatalogReport::Unsupported => (
-            Blocker::AgentTooOld,
-            format!(
-                "{host} does not report what guests refer to; upgrade the CRDs if they are older \
-                 than pvecm-operator, and pvecm-agent on {host}"
-            ),
-        ),
         CatalogReport::Pending => {
-            (Blocker::ImportPending, format!("the agent of {host} is still reading /etc/pve"))
+            (Cause::ImportPending, format!("the agent of {host} is still reading /etc/pve"))
         }
         CatalogReport::Unreadable(error) => {
-            (Blocker::GuestsUnknown, format!("the agent of {host} cannot read /etc/pve: {error}"))
+            (Cause::GuestsUnknown, format!("the agent of {host} cannot read /etc/pve: {error}"))
         }
     };
-    Obstacle::stop(blocker, format!("{joiner} cannot join with its guests yet: {why}"))
+    Obstacle::stop(cause, format!("{joiner} cannot join with its guests yet: {why}"))
 }
 
 /// Names the conflicts, and the way out of the first.
@@ -183,7 +177,7 @@ fn refusal(host: &HostName, action: &str, first: &Conflict, others: &[Conflict])
     let others: Vec<_> = others.iter().map(|conflict| conflict.problem.clone()).collect();
     let ending = Step::sentence(&Step::fill(&step, cure.clone()));
     append(&mut message, &others, MOST_CHARS.saturating_sub(ending.len()));
-    Obstacle::new(Blocker::ImportConflict, message + &step).cured_by(cure)
+    Obstacle::new(Cause::ImportConflict, message + &step).cured_by(cure)
 }
 
 /// Appends as many parts as fit, and counts the others.

@@ -4,18 +4,17 @@ use crate::change::{RepairAction, Risk};
 use crate::conf::Node;
 use crate::kinds::common::guard::input::{GuardInput, ParsedConfig};
 use crate::kinds::common::guard::repairs::{Part, first_cause, parts};
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::refusal::Refusal;
-use crate::reason::{Cause, Veto};
 
 /// Prevents pmxcfs from stopping on several nodes at once, which can lose writes.
-pub(crate) fn check_pmxcfs(case: &GuardInput<'_>) -> Result<(), Veto> {
+pub(crate) fn check_pmxcfs(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let (parent, parts) = parts(case, Risk::NodeRestart)?;
-    let [part] = parts.as_slice() else { return Err(Refusal::WrongGroup { stage: 1 }.into()) };
+    let [part] = parts.as_slice() else { return Err(Refusal::WrongGroup { stage: 1 }) };
     match part.action {
         RepairAction::RestartPmxcfs {} => Ok(()),
         RepairAction::ReplaceDatabase {} => check_other_copies(case, parent, part),
-        _other => Err(part.misplaced().into()),
+        _other => Err(part.misplaced()),
     }
 }
 
@@ -24,7 +23,7 @@ fn check_other_copies(
     case: &GuardInput<'_>,
     parent: &ParsedConfig,
     part: &Part<'_>,
-) -> Result<(), Veto> {
+) -> Result<(), Refusal> {
     let Part { host, view, .. } = part;
     let report = |node: &Node| case.view(case.node(&node.name)?);
     let works = |node: &&Node| {
@@ -43,7 +42,7 @@ fn check_other_copies(
                 Cause::RepairNotNeeded,
                 "has a database that works",
             ),
-            (!view.quorate, Blocker::NotQuorate.into(), "is not quorate"),
+            (!view.quorate, Cause::NotQuorate, "is not quorate"),
             (
                 2 * working < all,
                 Cause::DatabaseMayBeNewest,

@@ -29,7 +29,7 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
             let summary = format!(
                 "Back up the damaged database of {}, and fetch the other members' copy{}",
                 member.node.host,
-                missing_writes(*member, &members, &file, situation)
+                missing_writes(*member, &members, &file)
             );
             has_other_copies(*member, &members, &file, situation).then(|| {
                 on_member(situation, *member, &file, summary, RepairAction::ReplaceDatabase {})
@@ -73,19 +73,13 @@ fn on_member(
 }
 
 /// The end of the summary, which says what the other members' copy lacks.
-fn missing_writes(
-    damaged: Member<'_>,
-    members: &[Member<'_>],
-    file: &KnownFile,
-    situation: Situation<'_>,
-) -> String {
+fn missing_writes(damaged: Member<'_>, members: &[Member<'_>], file: &KnownFile) -> String {
     let works = |node: &&Node| {
         members.iter().any(|it| it.node.name == node.name && it.view.pmxcfs_writable)
     };
     let working: Vec<&Node> = file.config.nodes.iter().filter(works).collect();
     let host = &damaged.node.host;
-    let Some(database) = situation.health.get(host).and_then(|health| health.database.as_ref())
-    else {
+    let Some(database) = &damaged.view.health.database else {
         // Only a majority is sure to include a node that has got the last write.
         let votes = |node: &Node| u64::from(node.votes());
         let all = file.config.nodes.iter().map(votes).sum();

@@ -19,7 +19,6 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::managed_keys::ManagedKeys;
 use crate::kinds::common::plan::quorum_options;
-use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Cure, Field, Means, Obstacle, Remark, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
@@ -286,7 +285,7 @@ fn entry(
     desired: &DesiredCluster,
     config: &Config,
 ) -> Result<Option<QuorumDevice>, Obstacle> {
-    let unfit = |message: String| Obstacle::stop(Blocker::DeviceUnfit, message);
+    let unfit = |message: String| Obstacle::stop(Cause::DeviceUnfit, message);
     if let Some(node) = desired.nodes.iter().find(|node| node.votes.is_some_and(|votes| votes != 1))
     {
         let name = &node.name;
@@ -314,7 +313,7 @@ fn entry(
         let cure = Field::of_cluster(format!("nodes[{name}].votes")).set(1);
         let message =
             format!("{name} has {votes} votes, but a QDevice requires one vote per node; {STEP}");
-        return Err(Obstacle::new(Blocker::DeviceUnfit, message).cured_by([cure]));
+        return Err(Obstacle::new(Cause::DeviceUnfit, message).cured_by([cure]));
     }
     Ok(Some(QuorumDevice {
         model: "net".to_owned(),

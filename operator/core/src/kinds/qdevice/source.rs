@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use crate::ids::HostName;
 use crate::kinds::common::plan::baseline::check_readable;
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Cure, Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
@@ -83,11 +83,11 @@ impl<'a> Source<'a> {
             Self::Witness(name, view) => serves(name, view),
             Self::Secret { view: Some(SecretView::Usable(authority)), .. } => Ok(authority),
             Self::Secret { view: Some(SecretView::Unusable(why)), .. } => {
-                Obstacle::stop(Blocker::SecretUnusable, why)
+                Obstacle::stop(Cause::SecretUnusable, why)
             }
             Self::Secret { name, view: None, .. } => {
                 let message = format!("the Secret {name} has not been read yet");
-                Obstacle::stop(Blocker::SecretUnusable, message)
+                Obstacle::stop(Cause::SecretUnusable, message)
             }
         }
     }
@@ -100,13 +100,13 @@ fn may_vote<'a>(
 ) -> Result<&'a WitnessView, Obstacle> {
     let Some(view) = &observed.witness else {
         let message = format!("there is no PveHost {witness}, which the spec names as witness");
-        return Obstacle::stop(Blocker::HostMissing, message);
+        return Obstacle::stop(Cause::HostMissing, message);
     };
     if !view.is_witness {
         let message = format!(
             "{witness} is named as witness, but its PveHost does not have the role Witness"
         );
-        return Obstacle::stop(Blocker::NotAWitness, message);
+        return Obstacle::stop(Cause::NotAWitness, message);
     }
     if let Some(holder) = view.holder(&desired.name) {
         let message = format!(
@@ -114,7 +114,7 @@ fn may_vote<'a>(
              cluster names",
             desired.name
         );
-        return Obstacle::stop(Blocker::DeviceNameTaken, message);
+        return Obstacle::stop(Cause::DeviceNameTaken, message);
     }
     Ok(view)
 }
@@ -127,14 +127,14 @@ fn reached_at(
     match (stated, &view.addresses[..]) {
         (Some(stated), addresses) if addresses.contains(&stated) => Ok(stated),
         (Some(stated), _) => Obstacle::stop(
-            Blocker::AddressNotOnHost,
+            Cause::AddressNotOnHost,
             format!(
                 "the witness {witness} does not have the address {stated} that is given for it"
             ),
         ),
         (None, [only]) => Ok(*only),
         (None, []) => Obstacle::stop(
-            Blocker::AddressMissing,
+            Cause::AddressMissing,
             format!("the witness {witness} has reported no address that the nodes could reach"),
         ),
         (None, several) => {
@@ -144,7 +144,7 @@ fn reached_at(
                 "{witness} has the addresses {}; {STEP} to the one that the nodes should use",
                 several.join(", ")
             );
-            Err(Obstacle::new(Blocker::AddressAmbiguous, message).cured_by([cure]))
+            Err(Obstacle::new(Cause::AddressAmbiguous, message).cured_by([cure]))
         }
     }
 }
@@ -153,17 +153,17 @@ fn serves<'a>(witness: &HostName, view: &'a WitnessView) -> Result<&'a Authority
     check_readable(witness, view.unreadable.as_deref())?;
     if !view.connected {
         let message = format!("the agent on the witness {witness} is not connected");
-        return Obstacle::stop(Blocker::HostNotConnected, message);
+        return Obstacle::stop(Cause::HostNotConnected, message);
     }
     if view.paused {
         let message = format!("the witness {witness} is paused and issues no certificates");
-        return Obstacle::stop(Blocker::HostPaused, message);
+        return Obstacle::stop(Cause::HostPaused, message);
     }
     let authority = view.authority.as_ref().filter(|_| view.serves);
     authority.ok_or_else(|| {
         let cure = Cure::run_on([witness], "apt install corosync-qnetd");
         let message =
             format!("QNetd does not run on {witness} yet; if it is not installed, {STEP}");
-        Obstacle::new(Blocker::WitnessNotReady, message).cured_by([cure])
+        Obstacle::new(Cause::WitnessNotReady, message).cured_by([cure])
     })
 }

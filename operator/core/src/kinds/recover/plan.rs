@@ -20,7 +20,7 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{quorum_options, transport};
 use crate::kinds::{authkey, qdevice};
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::qdevice::{DesiredDevice, DeviceWish, Voter, WitnessView};
@@ -37,7 +37,7 @@ pub fn plan(context: PlanContext<'_>) -> Result<Plan<Proposed>, Obstacle> {
         } else {
             format!("quorum cannot be recovered: no vote is left on {}", baseline.hosts_up())
         };
-        return Obstacle::stop(Blocker::NoVotes, message);
+        return Obstacle::stop(Cause::NoVotes, message);
     };
     let mut builder = PlanBuilder::new(context)?;
     let dead = || baseline.in_state(MemberState::Dead);
@@ -93,16 +93,16 @@ fn refuse(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
             "quorum is lost, and `quorum.{option}` in corosync.conf changes how votes are \
              counted; recover by hand (`pvecm expected`) and remove the option"
         );
-        return Obstacle::stop(Blocker::QuorumOptionsNotSupported, message);
+        return Obstacle::stop(Cause::QuorumOptionsNotSupported, message);
     }
     if transport::is_old(baseline) {
         let message = "quorum is lost, and without knet pvecm-operator cannot check that dead \
                        nodes are off; recover by hand (`pvecm expected`)";
-        return Obstacle::stop(Blocker::OldTransport, message);
+        return Obstacle::stop(Cause::OldTransport, message);
     }
     match baseline.drifted.keys().next() {
         Some(host) => Obstacle::stop(
-            Blocker::HostsDisagree,
+            Cause::HostsDisagree,
             format!(
                 "{host} differs from /etc/pve, which is read-only without quorum; correct the \
                  host's corosync.conf first"
@@ -125,7 +125,7 @@ fn refuse_witness(context: PlanContext<'_>) -> Result<(), Obstacle> {
             "the witness {witness} is unreachable and may be voting for the other nodes; bring it \
              back, or declare it away if it is off ({STEP})"
         );
-        return Err(Obstacle::new(Blocker::HostNotConnected, message).cured_by([cure]));
+        return Err(Obstacle::new(Cause::HostNotConnected, message).cured_by([cure]));
     }
     let with_it = baseline.surviving_votes() + baseline.config.qdevice_votes();
     // A change may have ended between writing the QDevice to corosync.conf and enabling its daemon.
@@ -137,7 +137,7 @@ fn refuse_witness(context: PlanContext<'_>) -> Result<(), Obstacle> {
              {}/tcp",
             baseline.document.qnetd_port()
         );
-        return Obstacle::stop(Blocker::NotQuorate, message);
+        return Obstacle::stop(Cause::NotQuorate, message);
     }
     Ok(())
 }

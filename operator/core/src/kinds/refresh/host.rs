@@ -15,7 +15,6 @@ pub fn check_reloaded(config: &ConfText, observed: &HostState) -> Result<(), Che
 }
 
 /// Whether the running ping timers match the configuration's token timeout.
-#[must_use]
 pub fn has_pings(observed: &HostState, text: &str) -> bool {
     let Ok(config) = Config::parse(text) else { return true };
     let Some(corosync) = &observed.corosync else { return false };

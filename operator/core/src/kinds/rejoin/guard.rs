@@ -11,7 +11,6 @@ use crate::kinds::common::guard::repairs::{
     check_all, check_common, first_fault, listed, only_action,
 };
 use crate::reason::refusal::Refusal;
-use crate::situation::host_health::HostHealth;
 use crate::situation::observed::{FileView, HostView};
 
 /// Prevents a removed node from getting the authkey or a place in the cluster, and a member with
@@ -75,7 +74,7 @@ fn check_locked_out(
     let was_removed = case.situation.observed.tombstones().any(|gone| gone.node_id == node.id);
     let mut members = case.situation.observed.hosts.values().filter(|other| runs(other, parent));
     let is_missed = members.any(|member| !member.members.contains(&node.id));
-    let is_outrun = case.situation.health.get(host).is_some_and(HostHealth::is_outrun);
+    let is_outrun = view.health.is_outrun();
     let may_be_held =
         view.idle.is_some() && !(is_outrun && is_parent(view.disk_file.as_ref(), parent));
     first_fault(

@@ -16,14 +16,12 @@ pub fn may_rejoin(config: &ConfText, state: &HostState) -> Result<(), CheckFailu
 }
 
 /// Whether the stage expects its host to run alone afterwards, because a rescue link must follow.
-#[must_use]
 pub fn stays_alone(stage: &Stage) -> bool {
     nodes(stage).len() == 1
 }
 
 /// Whether [`may_rejoin`] fails only because this host lacks a listed address. corosync then finds
 /// its node by name, and runs alone.
-#[must_use]
 pub fn only_lacks_address(config: &ConfText, state: &HostState) -> bool {
     locked_out_node(config, state).is_ok_and(|own| !has_addresses(&own, state))
 }

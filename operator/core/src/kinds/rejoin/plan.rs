@@ -3,14 +3,12 @@
 //! `config_version` that was raised in its local file.
 
 use super::addresses;
-use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Parent, Plan, Probe, Proposed, Risk, Stage, StageResult};
 use crate::conf::{Config, Node};
 use crate::kinds::common::plan::baseline::{Member, present};
 use crate::kinds::common::plan::repair_stage::local;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
-use crate::situation::host_health::HostHealth;
 use crate::situation::observed::{Claim, FileView, HostView, KeyView};
 use crate::situation::problem::listed;
 
@@ -40,15 +38,15 @@ pub(crate) fn plan(situation: Situation<'_>) -> Option<Plan<Proposed>> {
     outside.find_map(|member| {
         let listed = quorate.config.nodes.iter().find(|node| node.name == member.node.name)?;
         let was_removed = observed.tombstones().any(|gone| gone.node_id == listed.id);
-        let health = situation.health.get(&member.node.host);
-        let cannot_start = health.is_some_and(HostHealth::cannot_start_corosync);
+        let health = &member.view.health;
+        let cannot_start = health.cannot_start_corosync();
         // With the authkey, the database of such a disk could replace the cluster's.
         let is_old_disk =
-            situation.health.values().any(|it| it.names_old_disk(listed.name.as_str()));
+            observed.hosts.values().any(|it| it.health.names_old_disk(listed.name.as_str()));
         if was_removed || cannot_start || is_old_disk || !quorate.admits(listed, member.view) {
             return None;
         }
-        if health.is_some_and(HostHealth::is_outrun) {
+        if health.is_outrun() {
             return quorate.plan_after_exit(desired, *member, listed);
         }
         let is_free = member.view.idle.is_none() && quorate.ahead.is_empty();
@@ -115,7 +113,6 @@ impl<'a> Quorate<'a> {
             && !is_in_stage
             && view.claim == Claim::Ours
             && !view.pmxcfs_writable
-            && view.fitness.supports(Feature::MemberRejoin)
             && !self.first.view.members.contains(&listed.id)
             && (addresses::has_all(view, listed) || self.prepares_rescue(listed, view))
     }
@@ -127,7 +124,6 @@ impl<'a> Quorate<'a> {
         addresses::is_renumbered_alone(view, listed)
             && in_cluster.is_some_and(|file| file.digest == self.conf.digest)
             && view.authkey.map(|key| key.fingerprint) == self.authkey.map(|key| key.fingerprint)
-            && view.fitness.supports(Feature::RenumberedRejoin)
     }
 
     /// Whether the host's own file, or the one that its daemon started with, keeps it out. A file
@@ -193,9 +189,8 @@ impl<'a> Quorate<'a> {
         let mut stages = Vec::new();
         if needed_key.is_some() {
             let Member { node: sender, view: of_sender } = self.first;
-            // The sender has to read the change, and acts only on the file that it runs.
-            let can_send = of_sender.fitness.supports(Feature::MemberRejoin)
-                && of_sender.running_file.is_none();
+            // The sender acts only on the file that it runs.
+            let can_send = of_sender.running_file.is_none();
             let recipient = view.sealing_key.clone().filter(|_| can_send)?;
             let seal = Action::SealAuthkey { to: host.clone(), recipient };
             let summary = format!("Encrypt the authkey for {host} on {}", sender.host);

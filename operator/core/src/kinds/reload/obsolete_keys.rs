@@ -6,7 +6,7 @@ use crate::conf::{convert_running, obsolete_keys};
 use crate::kinds::common::plan::baseline::Baseline;
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 
@@ -27,7 +27,7 @@ pub fn plan(context: PlanContext<'_>) -> Result<Plan<Proposed>, Obstacle> {
             "the keys of corosync 2 cannot be removed: {error}; correct /etc/pve/corosync.conf, \
              or {STEP}"
         );
-        Obstacle::new(Blocker::ConfigNotUnderstood, message).cured_by([cure])
+        Obstacle::new(Cause::ConfigNotUnderstood, message).cured_by([cure])
     })?;
     let keys = Vec::from_iter(obsolete_keys(&baseline.document)).join(", ");
     let mut builder = PlanBuilder::new(context)?;

@@ -9,8 +9,8 @@ use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::quorum_options;
 use crate::kinds::common::plan::vote_steps::{Step, step};
 use crate::kinds::qdevice;
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::observed::ObservedCluster;
 
 /// Limits the stages of one plan, because all its configurations must fit into one object.
@@ -27,7 +27,7 @@ pub fn goal(baseline: &Baseline<'_>) -> Result<Votes, Obstacle> {
     then.extend(baseline.members().filter_map(|(id, member)| Some((*id, member.node.votes?))));
     if then != now && expected(&then) == 0 {
         return Obstacle::stop(
-            Blocker::NoVotes,
+            Cause::NoVotes,
             "the spec leaves no node with a vote; give at least one node a vote",
         );
     }

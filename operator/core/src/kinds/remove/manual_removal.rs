@@ -11,8 +11,8 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::preflight::node_id;
 use crate::pve::history::guest::advice;
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::removed_nodes::leftover_guests;
 use crate::situation::separation::own_ids;
@@ -61,7 +61,7 @@ fn refuse_duplicate_guests(
         truncated_list(&duplicates),
         advice::remove_copy(&view.hostname)
     );
-    Obstacle::stop(Blocker::StillReferenced, message)
+    Obstacle::stop(Cause::StillReferenced, message)
 }
 
 /// The node's ID according to its own files or the operator's last change. A node that ran during

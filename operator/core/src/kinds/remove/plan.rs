@@ -25,7 +25,6 @@ use crate::kinds::common::plan::preflight::guests_unknown;
 use crate::kinds::common::plan::{quorum_options, vote_steps};
 use crate::kinds::{authkey, ha, qdevice};
 use crate::pve::references::Reference;
-use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, Removal};
@@ -144,8 +143,11 @@ fn refuse_leftovers_of_dead_nodes(
 /// Refuses to remove the member that runs the server. A cluster that is dissolved needs none afterwards.
 fn refuse_server(PlanContext { situation, baseline }: PlanContext<'_>) -> Result<(), Obstacle> {
     for (_, Member { node, view }) in baseline.leaving() {
-        let runs_server = situation.health.get(&node.host).is_some_and(|health| health.runs_server);
-        if runs_server && view.connected && !view.is_empty() && !situation.desired.dissolves {
+        if view.health.runs_server
+            && view.connected
+            && !view.is_empty()
+            && !situation.desired.dissolves
+        {
             let adopt = Means::command("adopt");
             let message = format!(
                 "{} runs the server, which has to move first; install the package pvecm-server on a \
@@ -184,7 +186,7 @@ fn dissolve(
 ) -> Result<Plan<Proposed>, Obstacle> {
     if view.running_version.is_none() {
         let message = format!("corosync is not running on {}, the last member", node.host);
-        return Obstacle::stop(Blocker::NotQuorate, message);
+        return Obstacle::stop(Cause::NotQuorate, message);
     }
     let mut builder = PlanBuilder::new(context)?;
     let two_node = quorum_options::remove_two_node(&mut builder)?;
@@ -291,7 +293,7 @@ fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
     if baseline.leaving().count() == baseline.members().count() && !desired.dissolves {
         let message =
             "the spec keeps none of the current members; keep one until a new node has joined";
-        return Obstacle::stop(Blocker::NobodyStays, message);
+        return Obstacle::stop(Cause::NobodyStays, message);
     }
     let missing = baseline.stopped().chain(baseline.in_state(MemberState::NotStarted));
     let missing: Vec<_> = missing.map(|(_, member)| member.node).collect();
@@ -304,7 +306,7 @@ fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
             "a member cannot be removed while {hosts} are in the nodelist but not running; start \
              all except one leaving node, or declare lost hosts dead ({STEP})"
         );
-        return Err(Obstacle::new(Blocker::NotQuorate, message).cured_by([cure]));
+        return Err(Obstacle::new(Cause::NotQuorate, message).cured_by([cure]));
     }
     // This comes before the advice to stop HA, which would keep it from recovering these guests.
     let mut dead = baseline.in_state(MemberState::Dead);

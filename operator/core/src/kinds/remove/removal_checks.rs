@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::ids::HostName;
 use crate::pve::history::guest::advice;
 use crate::pve::references::{Reference, ReferenceKind};
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Field, Obstacle, STEP};
 use crate::situation::observed::HostView;
 use crate::situation::separation::goes_along;
@@ -33,7 +33,7 @@ pub fn refuse_unrecovered(host: &HostName, view: &HostView) -> Result<(), Obstac
          status` shows them on another node",
         truncated_list(&resources)
     );
-    Obstacle::stop(Blocker::StillReferenced, message)
+    Obstacle::stop(Cause::StillReferenced, message)
 }
 
 /// The obstacle for a node that was taken out manually, and whose directory in the cluster has
@@ -43,7 +43,7 @@ pub fn orphaned_guests(host: &HostName, view: &HostView) -> Obstacle {
         "the cluster has guests of {host} that {host} does not keep; {}",
         advice::move_guests(&view.hostname, &view.whereabouts())
     );
-    Obstacle::new(Blocker::StillReferenced, message)
+    Obstacle::new(Cause::StillReferenced, message)
 }
 
 /// Refuses shared storage that the administrator has not accepted. Two clusters on one storage can
@@ -66,7 +66,7 @@ pub fn refuse_shared(
          the other's guest with the same ID",
         truncated_list(&undeclared)
     );
-    Err(Obstacle::new(Blocker::StorageShared, message).cured_by([cure]))
+    Err(Obstacle::new(Cause::StorageShared, message).cured_by([cure]))
 }
 
 /// Refuses to remove a node that guests or jobs refer to. Guest configurations would stay in the
@@ -109,7 +109,7 @@ pub fn refuse_references(
          references",
         named.join("; ")
     );
-    Obstacle::stop(Blocker::StillReferenced, message)
+    Obstacle::stop(Cause::StillReferenced, message)
 }
 
 /// Without its exit node an EVPN zone has no external traffic, and a backup job of a removed node
@@ -125,7 +125,7 @@ pub fn refuse_settings(host: &HostName, view: &HostView, separates: bool) -> Res
          SDN changes",
         truncated_list(&settings)
     );
-    Obstacle::stop(Blocker::StillReferenced, message)
+    Obstacle::stop(Cause::StillReferenced, message)
 }
 
 /// Joins names for a message, and truncates a long list.

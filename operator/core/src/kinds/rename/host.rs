@@ -12,9 +12,6 @@ use crate::pve::node_settings::NodeSetting;
 use crate::pve::references::{Reference, ReferenceKind};
 use crate::situation::join_requirements::foreign_address;
 
-#[allow(deprecated, reason = "keeps the paths of earlier releases")]
-pub use crate::compat::guests::{check_dependents, is_locked};
-
 const POSTFIX: &str = "/etc/postfix/main.cf";
 /// The files on the host's own disk that have its name.
 pub const PATHS: &[&str] = &[HOSTS, HOSTNAME, "/etc/mailname", POSTFIX];
@@ -33,7 +30,6 @@ pub const CARRIED_OVER: [ReferenceKind; 4] = [
 
 /// Names the entries of an inventory that keep state under the node's name, or that only a reload of
 /// every node's network applies.
-#[must_use]
 pub fn obstacles(
     references: &BTreeSet<Reference>,
     settings: &BTreeSet<NodeSetting>,
@@ -44,7 +40,6 @@ pub fn obstacles(
 }
 
 /// Refuses a rename that a permission, a notification matcher, a task or one of `users` would not follow.
-#[doc(hidden)]
 pub fn check_name_unused(
     files: &Files,
     from: &NodeName,
@@ -106,14 +101,12 @@ fn renamed(line: &str, from: &str, to: &str) -> String {
 }
 
 /// The changes on a host that has yet to join. It gives up its old name, which a member may have too.
-#[must_use]
 pub fn changes(files: &Files, own: &str, from: &NodeName, to: &NodeName) -> Changes {
     rename(files, own, from, to, OldName::Dropped)
 }
 
 /// The changes on the member `own`. The old name stays in /etc/hosts, because a storage may use it.
 /// Another node than the renamed one edits only that file.
-#[must_use]
 pub fn member_changes(files: &Files, own: &str, from: &NodeName, to: &NodeName) -> Changes {
     rename(files, own, from, to, OldName::Alias)
 }

@@ -32,7 +32,7 @@ pub(crate) fn plan(
     let mut stages = Stages { builder: PlanBuilder::new(context)?, rename };
     if progress != Progress::PeersLeft {
         refuse_references(context, member, rename)?;
-        allowing(situation.setup, member)?;
+        allowing(member)?;
         stages.check();
     }
     if of_member {

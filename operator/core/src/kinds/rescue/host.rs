@@ -16,7 +16,6 @@ use crate::node::verify::{check_contents, is_cut_off, runs, runs_everywhere, whi
 use crate::protocol::WhichConfig;
 
 /// The links that have to connect all hosts of the stage.
-#[must_use]
 pub fn new_links(stage: &Stage) -> BTreeSet<LinkNumber> {
     let link = |probe: &Probe| match probe {
         Probe::LinkConnected { link } => Some(*link),
@@ -26,7 +25,6 @@ pub fn new_links(stage: &Stage) -> BTreeSet<LinkNumber> {
 }
 
 /// The nodes that take part in the stage.
-#[must_use]
 pub fn nodes(stage: &Stage) -> BTreeSet<NodeId> {
     let listed = stage.probes.iter().filter_map(|probe| match probe {
         Probe::Membership { nodes } => Some(nodes),
@@ -79,7 +77,6 @@ pub enum Step {
 }
 
 /// Decides the next step.
-#[must_use]
 pub fn next_step(stage: &Stage, observed: &HostState) -> Step {
     let config = &stage.config;
     if is_rolled_back(stage, observed.disk_conf.as_deref()) {
@@ -110,14 +107,12 @@ pub fn next_step(stage: &Stage, observed: &HostState) -> Step {
 }
 
 /// Whether these bytes are the stage's rollback configuration.
-#[must_use]
 pub fn is_rolled_back(stage: &Stage, bytes: Option<&[u8]>) -> bool {
     which(stage, None, bytes) == WhichConfig::Back
 }
 
 /// Whether corosync has exited because another host runs the rollback configuration. It would exit
 /// again after each start, and that host would gain and lose quorum each time.
-#[must_use]
 pub fn has_met_rollback(stage: &Stage, observed: &HostState, idle: Option<&Idle>) -> bool {
     let Some(Idle::Outrun { theirs, .. }) = idle else { return false };
     let is_committed = observed.pmxcfs_conf.as_deref() == Some(stage.config.text.as_bytes());
@@ -140,7 +135,6 @@ fn check_connected(
 
 /// Whether the link stays although the stage has not succeeded in time. It does if it connects all
 /// hosts, or all members of a quorate partition, or if such a partition needs it.
-#[must_use]
 pub fn must_stay(stage: &Stage, observed: &HostState) -> bool {
     let loaded =
         observed.corosync.as_ref().filter(|_| runs(observed, stage.config.version).is_ok());
@@ -155,7 +149,6 @@ pub fn must_stay(stage: &Stage, observed: &HostState) -> bool {
 
 /// Whether the stage may replace a file with these contents. It may not once a host has written one
 /// of the stage's files there, or an administrator has made an edit.
-#[must_use]
 pub fn may_replace(stage: &Stage, bytes: &[u8]) -> bool {
     let old = Document::parse(bytes);
     let new = Document::parse(stage.config.text.as_bytes());
@@ -165,7 +158,6 @@ pub fn may_replace(stage: &Stage, bytes: &[u8]) -> bool {
 /// Whether a rescue may take the place of a stage whose agents cannot agree over the failing ring.
 /// That stage is not rolled back, so a host must not have acted in it, unless the rescue's file
 /// contains all of its file.
-#[must_use]
 pub fn may_interrupt(rescue: &Stage, stage: &Stage, has_acted: bool) -> bool {
     let reloads = StageKind::Reload { rotates_authkey: false, recovers_quorum: false };
     rescue.rescues()

@@ -14,7 +14,6 @@ use crate::kinds::common::plan::baseline::present;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
 use crate::situation::freshness::{Freshness, split_brain};
-use crate::situation::host_health::HostHealth;
 use crate::situation::observed::{FileView, HostView, ObservedCluster};
 
 /// A valid corosync.conf.
@@ -112,7 +111,7 @@ impl<'a> Members<'a> {
             let mut listed = newest.config.nodes.iter();
             let Some(listed) = listed.find(|listed| listed.name == node.name) else { continue };
             // A rescue reloads corosync there, and may restart it.
-            if situation.health.get(&node.host).is_some_and(HostHealth::cannot_start_corosync) {
+            if view.health.cannot_start_corosync() {
                 return None;
             }
             let in_cluster = files.get(view.pmxcfs_file.as_ref())?;

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 use super::members::{Files, Members};
 use crate::change::dropped_keys::naming_dropped_keys;
-use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Parent, Plan, Probe, Proposed, Risk, Stage};
 use crate::conf::quorum::needed_by;
 use crate::conf::{Config, Document, EditError, LinkMode, LinkOptions, edit};
@@ -19,8 +18,8 @@ use crate::kinds::common::plan::builder::{
 use crate::kinds::common::plan::repair_stage::local;
 use crate::kinds::reload::links;
 use crate::kinds::reload::links::{list, wanted_links};
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::{FileView, HostView, ObservedCluster};
@@ -55,7 +54,7 @@ pub(crate) fn plan(situation: Situation<'_>) -> Result<Option<Plan<Proposed>>, O
     let leaving = situation.leaving();
     let files = Files::read(observed);
     let members = Members::find(desired.nodes.iter().chain(&leaving), situation, &files);
-    let Some(members) = members.filter(|members| !needs_ordinary_change(members)) else {
+    let Some(members) = members else {
         return Ok(None);
     };
     let old = members.common_links();
@@ -88,13 +87,6 @@ fn shows_a_fault(view: &HostView) -> bool {
     !view.link_faults.is_empty()
         || !view.lossy_links.is_empty()
         || digest(&view.disk_file) != digest(&view.pmxcfs_file)
-}
-
-/// With an older agent, an ordinary change is tried for as long as the ring still has all members.
-fn needs_ordinary_change(members: &Members<'_>) -> bool {
-    let ids = members.ids();
-    members.views().any(|view| !view.fitness.supports(Feature::RescueLink))
-        && members.views().all(|view| view.members == ids)
 }
 
 /// Whether all nodes take part or are declared away, and those that take part have enough votes.
@@ -203,7 +195,7 @@ impl Rescue {
              give link {new} a higher priority than link {old}",
             config.link_priority(old)
         );
-        Obstacle::stop(Blocker::LossyLinkPreferred, message)
+        Obstacle::stop(Cause::LossyLinkPreferred, message)
     }
 
     /// The summaries of the plan and of its two stages.

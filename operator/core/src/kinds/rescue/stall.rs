@@ -64,7 +64,6 @@ pub struct StallWatch {
 
 impl StallWatch {
     /// corosync gets at least the time in which it would exclude a failed node by itself.
-    #[must_use]
     pub fn new(config: &Config) -> Self {
         Self {
             stalled_after_ms: stall_millis(config).max(STALLED_MS),

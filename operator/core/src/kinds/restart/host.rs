@@ -12,7 +12,6 @@ use crate::protocol::WhichConfig;
 
 /// While corosync restarts on all nodes at once, identifies the configuration that is both on the
 /// local disk and running.
-#[must_use]
 pub fn running_config(stage: &Stage, parent: Option<&str>, observed: &HostState) -> WhichConfig {
     if stage.kind() != StageKind::RestartAll {
         return WhichConfig::Other;
@@ -52,7 +51,6 @@ pub fn has_restarted(
 }
 
 /// Whether corosync is another process than the one that started at `before`.
-#[must_use]
 pub fn is_restarted(before: Option<u64>, observed: &HostState) -> bool {
     let started = observed.corosync.as_ref().and_then(|corosync| corosync.started);
     started.is_some() && started != before

@@ -14,9 +14,8 @@ pub(crate) fn check_restored_files(case: &GuardInput<'_>) -> Result<(), Refusal>
     let RepairAction::RestoreFiles { restore, overwrite, dismiss } = part.action else {
         return Err(part.misplaced());
     };
-    let (Some(health), Some(chosen)) =
-        (case.situation.health.get(part.host), case.situation.symptoms)
-    else {
+    let health = &part.view.health;
+    let Some(chosen) = case.situation.symptoms else {
         return Err(part.misplaced());
     };
     let is_lost_guest = |id: &String, conflict: Option<Conflict>| {
@@ -35,7 +34,7 @@ pub(crate) fn check_restored_files(case: &GuardInput<'_>) -> Result<(), Refusal>
     first_fault(
         part.host,
         &[
-            (!health.has_the_clusters_files(part.view), "does not write to the cluster's /etc/pve"),
+            (!part.view.has_the_clusters_files(), "does not write to the cluster's /etc/pve"),
             (!are_lost, "does not report that lost write of a guest"),
             (is_outdated, "has an older version of a guest than another node"),
             (!are_chosen, "has a conflict that the spec does not decide"),

@@ -23,9 +23,9 @@ fn plan_requested(
     situation: Situation<'_>,
     symptoms: &Symptoms,
 ) -> Option<Plan<Proposed>> {
-    let Situation { desired, observed, health, .. } = situation;
+    let Situation { desired, observed, .. } = situation;
     let host = &member.node.host;
-    let health = health.get(host).filter(|health| health.has_the_clusters_files(member.view))?;
+    let health = member.view.has_the_clusters_files().then_some(&member.view.health)?;
     let (id, guest) =
         health.restorable_guests.iter().find(|(id, _)| symptoms.restore_guests.contains(*id))?;
     let file = KnownFile::of(desired, observed, member)?;
@@ -44,9 +44,9 @@ fn plan_on(
     situation: Situation<'_>,
     symptoms: &Symptoms,
 ) -> Option<Plan<Proposed>> {
-    let Situation { desired, observed, health, .. } = situation;
+    let Situation { desired, observed, .. } = situation;
     let host = &member.node.host;
-    let health = health.get(host).filter(|health| health.has_the_clusters_files(member.view))?;
+    let health = member.view.has_the_clusters_files().then_some(&member.view.health)?;
     let mut restore = Vec::new();
     let mut overwrite = Vec::new();
     let mut dismiss = Vec::new();

@@ -6,25 +6,25 @@ use crate::change::{Action, Probe, RepairAction, Risk};
 use crate::conf::{Document, flat};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::common::guard::repairs::{check_all, first_cause, parts};
+use crate::reason::Cause;
 use crate::reason::refusal::Refusal;
-use crate::reason::{Cause, Veto};
 
 /// Prevents the restart of a partition that works, a running node from being left with another
 /// file, and the loss of a setting.
-pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Veto> {
+pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let (parent, parts) = parts(case, Risk::Recovery)?;
     let [check, restart] = case.steps.as_slice() else {
-        return Err(Refusal::WrongGroup { stage: case.steps.len() }.into());
+        return Err(Refusal::WrongGroup { stage: case.steps.len() });
     };
     check_all(check, |action| *action == Action::Repair(RepairAction::CheckReunion {}))?;
     check_all(restart, |action| *action == Action::Repair(RepairAction::Reunite {}))?;
     let new = &restart.config;
     let stage = restart.number;
     if check.config.conf != new.conf || settings(&parent.document) != settings(&new.document) {
-        return Err(Refusal::OtherText { stage }.into());
+        return Err(Refusal::OtherText { stage });
     }
     if new.conf.version <= case.situation.observed.highest_version() {
-        return Err(Refusal::VersionNotAbove { stage, version: new.conf.version }.into());
+        return Err(Refusal::VersionNotAbove { stage, version: new.conf.version });
     }
     let is_off = |name| {
         let view = case.node(name).and_then(|node| case.view(node));
@@ -40,7 +40,7 @@ pub(crate) fn check_reunite(case: &GuardInput<'_>) -> Result<(), Veto> {
         if acting.map(|part| part.node.id).collect::<BTreeSet<_>>() != needed
             || !step.stage.probes.iter().any(awaited)
         {
-            return Err(Refusal::WrongGroup { stage: step.number }.into());
+            return Err(Refusal::WrongGroup { stage: step.number });
         }
     }
     let mut hosts = case.situation.observed.hosts.iter();

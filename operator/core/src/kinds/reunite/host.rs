@@ -8,7 +8,6 @@ use crate::node::state::HostState;
 use crate::node::verify::runs;
 
 /// Whether the stage's file may replace one with these contents. A newer one is a later edit.
-#[must_use]
 pub fn may_replace(stage: &Stage, bytes: Option<&[u8]>) -> bool {
     bytes.and_then(|bytes| Document::parse(bytes).version()) < Some(stage.config.version)
 }
@@ -17,7 +16,6 @@ pub fn may_replace(stage: &Stage, bytes: Option<&[u8]>) -> bool {
 /// with a member that runs the new file does not count, because the restart has begun there. If
 /// corosync does not answer, a writable /etc/pve is the evidence of quorum. If neither answers,
 /// quorum is unknown, and the approved restart goes ahead.
-#[must_use]
 pub fn has_regained_quorum(stage: &Stage, observed: &HostState, corosync_is_silent: bool) -> bool {
     let Some(corosync) = &observed.corosync else { return corosync_is_silent && observed.writable };
     let has_restarted = |node: &_| corosync.member_runs(*node, stage.config.version);

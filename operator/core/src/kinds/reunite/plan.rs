@@ -18,7 +18,6 @@ use crate::kinds::common::plan::repair_stage::{KnownFile, available};
 use crate::reason::{Cause, Field, Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
-use crate::situation::host_health::HostHealth;
 use crate::situation::observed::{FileView, ObservedCluster};
 use crate::situation::symptoms::Symptoms;
 
@@ -46,9 +45,7 @@ pub(crate) fn plan(
     let key = |member: &Member<'_>| member.view.authkey.map(|key| key.fingerprint);
     members.retain(|member| !member.view.is_empty());
     let absent = desired.nodes.iter().filter(|node| away_nodes::is_absent(node, observed)).count();
-    let cannot_start = |member: &Member<'_>| {
-        situation.health.get(&member.node.host).is_some_and(HostHealth::cannot_start_corosync)
-    };
+    let cannot_start = |member: &Member<'_>| member.view.health.cannot_start_corosync();
     if members.len() + absent < desired.nodes.len()
         || members.iter().any(cannot_start)
         || members.windows(2).any(|it| key(&it[0]) != key(&it[1]))

@@ -4,7 +4,6 @@ use crate::change::MovedName;
 
 /// Replaces each old address on the lines that have its node's name, short or with a domain. All
 /// other bytes stay.
-#[must_use]
 pub fn corrected_hosts(text: &str, moves: &[MovedName]) -> String {
     let correct = |line: &str| {
         let mut words = line.split('#').next()?.split_whitespace();

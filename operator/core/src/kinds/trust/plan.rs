@@ -5,7 +5,6 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use crate::change::feature::Feature;
 use crate::change::{MovedName, Plan, Proposed, RepairAction, Risk};
 use crate::health::{Code, Problem};
 use crate::kinds::common::plan::baseline::Member;
@@ -42,11 +41,8 @@ pub(crate) fn plan(situation: Situation<'_>, symptoms: &Symptoms) -> Option<Plan
     if !moved.is_empty() {
         return Some(correct_names(desired, &file, &members, &moved));
     }
-    // A node's certificate cannot be renewed while the authority expires. An older agent could not read
-    // the change.
-    let can_reissue =
-        observed.hosts.values().all(|it| it.fitness.supports(Feature::AuthorityReissue));
-    if can_reissue && symptoms.problems.iter().any(Problem::is_of_own_authority) {
+    // A node's certificate cannot be renewed while the authority expires.
+    if symptoms.problems.iter().any(Problem::is_of_own_authority) {
         return Some(reissue(desired, &file, *members.first()?));
     }
     members.iter().find_map(|member| {

@@ -29,7 +29,6 @@ pub const RENAMING: &str = "/var/lib/pvecm-agent/renaming";
 pub type Files = BTreeMap<&'static str, String>;
 
 /// The old and the new name of an unfinished rename.
-#[must_use]
 pub fn renaming(files: &Files) -> Option<[NodeName; 2]> {
     let (from, to) = files.get(RENAMING)?.trim().split_once(' ')?;
     Some([from.parse().ok()?, to.parse().ok()?])

@@ -27,7 +27,6 @@ impl Settings {
     pub const PATHS: &[&str] =
         &[INTERFACES, OWN_INTERFACES, OWN_INTERFACES_BESIDE, HOSTS, RENAMING];
 
-    #[must_use]
     pub fn of(files: &Files, hostname: &str) -> Self {
         let network = NetworkFiles::read(files);
         Self {

@@ -40,7 +40,6 @@ impl LinkFigures {
 
 /// Returns the links from best to worst with suggested priorities, or `None` if corosync already
 /// prefers them in that order.
-#[must_use]
 pub fn priorities(links: &[LinkFigures]) -> Option<Vec<(LinkNumber, u8)>> {
     let measured_order = measured_order(links)?;
     let ranks = (1..=u8::MAX / 10).rev().skip(usize::from(u8::MAX / 10) - measured_order.len());
@@ -50,7 +49,6 @@ pub fn priorities(links: &[LinkFigures]) -> Option<Vec<(LinkNumber, u8)>> {
 }
 
 /// Formats the result of [`priorities`] as a message.
-#[must_use]
 pub fn sentence(links: &[LinkFigures]) -> Option<String> {
     let labels: Vec<String> = measured_order(links)?.into_iter().map(LinkFigures::label).collect();
     let suggested = priorities(links)?.into_iter();

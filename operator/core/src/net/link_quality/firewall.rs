@@ -23,7 +23,6 @@ pub struct Passage {
 impl Passage {
     /// The Proxmox VE firewall rules that allow this traffic in and out. If outgoing traffic is
     /// dropped by default, the built-in rules only allow link 0 (facts/pve.md 8).
-    #[must_use]
     pub fn rules(&self) -> [String; 2] {
         let Self { port, other, network, .. } = self;
         let ports = if DEFAULT_PORTS.contains(port) {
@@ -38,7 +37,6 @@ impl Passage {
 
     /// Explains why a reachable node is not connected. If it is not a member, its
     /// corosync may simply not be running.
-    #[must_use]
     pub fn blocked(&self, name: &str, is_member: bool) -> String {
         let other = &self.other;
         let or = if is_member {

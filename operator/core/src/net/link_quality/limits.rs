@@ -23,7 +23,6 @@ impl Default for Limits {
 
 impl Limits {
     /// The round-trip time in microseconds above which a path is reported as slow: half the limit.
-    #[must_use]
     pub fn slow_us(self) -> u64 {
         u64::from(self.round_trip_millis) * 1000 / 2
     }

@@ -26,14 +26,12 @@ pub struct Loss {
 
 impl Loss {
     /// The number of further packets that a verdict needs. It is 0 once the result is clear.
-    #[must_use]
     pub fn packets_needed(self, limits: Limits) -> u32 {
         let is_clear = self.is_surely_above(limits) || self.is_surely_tolerable(limits);
         if self.sent == 0 || (!is_clear && self.sent < MOST) { ROUND } else { 0 }
     }
 
     /// Whether the loss counts as above the limit, if no more packets are sent.
-    #[must_use]
     pub fn exceeds(self, limits: Limits) -> bool {
         let allowed = u64::from(self.sent) * u64::from(limits.loss_percent);
         u64::from(self.lost) * 100 > allowed

@@ -29,7 +29,6 @@ pub struct Large {
 impl Large {
     /// Describes a path MTU below the route's MTU. Such a path stalls large messages, and looks
     /// healthy in every other check.
-    #[must_use]
     pub fn fault(self) -> Option<String> {
         let Self { mtu, passes } = self;
         let passing = match passes {
@@ -54,13 +53,11 @@ pub struct RoundTrips {
 
 impl Measured {
     /// Whether no ping got a reply.
-    #[must_use]
     pub const fn is_silent(&self) -> bool {
         self.round_trips_us.is_empty()
     }
 
     /// The round-trip times, or `None` if no ping got a reply.
-    #[must_use]
     pub fn round_trips(&self) -> Option<RoundTrips> {
         let mut sorted = self.round_trips_us.clone();
         sorted.sort_unstable();
@@ -69,27 +66,23 @@ impl Measured {
     }
 
     /// The number of small pings without a reply.
-    #[must_use]
     pub fn lost(&self) -> u32 {
         let answered = u32::try_from(self.round_trips_us.len()).unwrap_or(u32::MAX);
         self.sent.saturating_sub(answered)
     }
 
     /// The count from which loss is judged.
-    #[must_use]
     pub fn loss(&self) -> Loss {
         Loss { lost: self.lost(), sent: self.sent }
     }
 
     /// The packet loss in thousandths.
-    #[must_use]
     pub fn lost_per_mille(&self) -> u32 {
         let lost = u64::from(self.lost()) * 1000 / u64::from(self.sent.max(1));
         u32::try_from(lost).unwrap_or(u32::MAX)
     }
 
     /// Classifies the path.
-    #[must_use]
     pub fn class(&self, limits: Limits) -> LinkClass {
         let Some(RoundTrips { median_us, .. }) = self.round_trips() else {
             return LinkClass::Broken;
@@ -104,7 +97,6 @@ impl Measured {
     }
 
     /// Describes every limit that the path exceeds, or returns `None` if it is within all limits.
-    #[must_use]
     pub fn unfit(&self, limits: Limits) -> Option<String> {
         let faults = [self.loses(limits), self.is_slow(limits), self.mtu_fault()];
         let faults: Vec<String> = faults.into_iter().flatten().collect();
@@ -112,7 +104,6 @@ impl Measured {
     }
 
     /// Describes a loss that is far above the limit, on a path that still answers.
-    #[must_use]
     pub fn heavy_loss(&self, limits: Limits) -> Option<String> {
         self.loses(limits).filter(|_| !self.is_silent() && self.loss().is_heavy(limits))
     }

@@ -72,19 +72,16 @@ struct Judged {
 
 impl LinkWatch {
     /// Resumes from a previously reported quality class.
-    #[must_use]
     pub fn of(class: LinkClass, because: Option<String>) -> Self {
         Self { reported: Judged { class, because }, ..Self::default() }
     }
 
     /// The reported class.
-    #[must_use]
     pub const fn told(&self) -> LinkClass {
         self.reported.class
     }
 
     /// The measurements that led to the class. The message only changes when the class does.
-    #[must_use]
     pub fn because(&self) -> Option<&str> {
         self.reported.because.as_deref()
     }

@@ -19,7 +19,6 @@ pub enum Idle {
 
 impl Idle {
     /// Formats the reason as a message.
-    #[must_use]
     pub fn sentence(&self) -> String {
         match self {
             Self::Held(held) => format!("the boot check blocks corosync: {}", held.because),
@@ -38,7 +37,6 @@ const MINE: &str = ") is different than my config version (";
 
 /// Checks whether the last corosync run in this journal exited because of an outdated version. The
 /// journal has the oldest line first.
-#[must_use]
 pub fn outrun(journal: &str) -> Option<Idle> {
     let begins = |line: &&str| line.contains(BEGINS) && line.contains("starting up");
     journal.lines().rev().take_while(|line| !begins(line)).find_map(|line| {

@@ -68,7 +68,6 @@ impl Said {
     /// Without quorum the newer file counts. /etc/pve is read-only then, so a rollback writes its
     /// corosync.conf only to the local disks. The older file in /etc/pve must not keep a host from
     /// starting if the rollback put that host back into the nodelist.
-    #[must_use]
     pub fn by_node(by: String, weight: Weight, (cluster, disk): (String, Option<String>)) -> Self {
         let version = |text: &String| Document::parse(text.as_bytes()).version();
         let newer =
@@ -107,13 +106,11 @@ struct Answer<'a> {
 impl Own {
     /// Picks the newest of these copies. Returns `None` if none can be parsed or the newest does
     /// not list this host. The boot check does not apply then.
-    #[must_use]
     pub fn read<'a>(copies: impl IntoIterator<Item = &'a [u8]>, hostname: &str) -> Option<Self> {
         Self::read_as(copies, vec![hostname.to_owned()])
     }
 
     /// Like [`Self::read`], for a host that has two names during its rename.
-    #[must_use]
     pub fn read_as<'a>(
         copies: impl IntoIterator<Item = &'a [u8]>,
         names: Vec<String>,
@@ -134,7 +131,6 @@ impl Own {
     }
 
     /// The other nodes in this host's nodelist.
-    #[must_use]
     pub fn peers(&self) -> Vec<Peer> {
         let peer = |node: &Node| Peer {
             name: node.name.clone(),
@@ -145,14 +141,12 @@ impl Own {
 
     /// Whether this answer comes from a quorate member, so that there is no need to wait for other
     /// peers.
-    #[must_use]
     pub fn is_settled_by(&self, said: &Said) -> bool {
         said.weight == Weight::Quorate && self.parse_answer(said).is_some()
     }
 
     /// Decides whether corosync may start, from the peers' answers and any blocking marker left by
     /// an earlier boot.
-    #[must_use]
     pub fn decide(&self, said: &[Said], before: Option<&Held>) -> Verdict {
         let mut answers: Vec<Answer<'_>> =
             said.iter().filter_map(|said| self.parse_answer(said)).collect();

@@ -117,7 +117,6 @@ pub struct Pending {
 
 impl Pending {
     /// Returns the saved progress with the time that remains now. No time remains after a reboot.
-    #[must_use]
     pub fn record_at(&self, now: &BootTime) -> Option<Record> {
         let record = self.record.clone()?;
         let same_boot = now.boot_id == self.recorded_at.boot_id;
@@ -177,7 +176,6 @@ pub struct ClaimFacts {
 
 impl ClaimFacts {
     /// Whether there is nothing to store.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }

@@ -154,7 +154,6 @@ pub struct StageEnd {
 
 impl Ledger {
     /// Decides whether a change may be worked on, from its number and the digest of its plan.
-    #[must_use]
     pub fn admit(&self, number: ChangeNumber, digest: Digest) -> Admission {
         match number.cmp(&self.highest) {
             std::cmp::Ordering::Greater => Admission::New,
@@ -165,14 +164,12 @@ impl Ledger {
     }
 
     /// The UID of the cluster whose change this host accepted last.
-    #[must_use]
     pub fn cluster_uid(&self) -> Option<&str> {
         self.asked_by.as_ref().map(|asked_by| asked_by.cluster_uid.as_str())
     }
 
     /// This host's answer to a message about an earlier stage. `None` if the message may be about a
     /// stage that is still to come, or if the outcome is unknown.
-    #[must_use]
     pub fn answer_to(
         &self,
         asked: &Message,

@@ -11,7 +11,6 @@ const MOST_ENTRIES: usize = 64;
 /// The cluster's settings for notifications.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct Settings {
     /// The namespace of the PveCluster. Empty on a host that is not enrolled.
     pub namespace: String,
@@ -31,7 +30,6 @@ impl Settings {
     pub const DEFAULT_DELAY_SECS: u16 = 30;
 
     /// The settings of a host that is not enrolled. `name` begins each subject.
-    #[must_use]
     pub fn without_server(name: &str) -> Self {
         let delay_secs = Self::DEFAULT_DELAY_SECS.into();
         Self { cluster: name.to_owned(), delay_secs, ..Self::default() }
@@ -39,13 +37,11 @@ impl Settings {
 
     /// The settings that stay when the PveCluster is gone. Nothing then ends a node's expected absence,
     /// and no advice may name that object.
-    #[must_use]
     pub fn orphaned(self) -> Self {
         Self { namespace: String::new(), quiet_nodes: BTreeSet::new(), ..self }
     }
 
     /// Whether they are those of a PveCluster.
-    #[must_use]
     pub fn is_managed(&self) -> bool {
         !self.namespace.is_empty()
     }
@@ -92,7 +88,6 @@ impl Journal {
     }
 
     /// Whether nothing was ever sent.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -126,7 +126,6 @@ impl Note {
 
 /// Decides what to do about a repair. While a stage is unfinished, call it only for repairs whose
 /// policy allows that.
-#[must_use]
 pub fn verdict(repair: Repair, situation: &Situation<'_>, lookup: &dyn Lookup) -> Verdict {
     let work = repair.policy().work;
     let is_paused = situation.pause.forbids(work);

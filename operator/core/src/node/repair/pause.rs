@@ -48,7 +48,6 @@ pub enum Work {
 
 impl Pause {
     /// Whether the agent must not start this work.
-    #[must_use]
     pub fn forbids(self, work: Work) -> bool {
         match (self, work) {
             (Self::Active, _)

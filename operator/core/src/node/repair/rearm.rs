@@ -40,7 +40,6 @@ pub enum RearmAction {
 }
 
 /// Decides the next action. Do not call it while a stage runs.
-#[must_use]
 pub fn duty(note: &Disarmed, ha: Ha, moment: RearmContext<'_>) -> RearmAction {
     let RearmContext { now, grace, rank, able } = moment;
     if now.boot_id != note.since.boot_id {

@@ -88,13 +88,11 @@ impl Retry {
     pub const USUAL: Self = Self::doubling(10, 60);
 
     /// A constant pause, in seconds.
-    #[must_use]
     pub const fn every(seconds: u64) -> Self {
         Self::doubling(seconds, seconds)
     }
 
     /// Pauses from `first` to `longest` seconds.
-    #[must_use]
     pub const fn doubling(first: u64, longest: u64) -> Self {
         Self { first: Duration::from_secs(first), longest: Duration::from_secs(longest) }
     }
@@ -122,14 +120,11 @@ impl Repair {
     /// Whether a stage of this kind relies on the repair, which then runs despite its policy.
     /// corosync-qdevice exits with corosync. These stages restart corosync with HA armed, and may then wait
     /// for other nodes for longer than the watchdog allows.
-    #[doc(hidden)]
-    #[must_use]
     pub const fn is_needed_by(self, kind: Kind) -> bool {
         matches!((self, kind), (Self::RestartQdevice, Kind::Rescue | Kind::Reunite | Kind::Rejoin))
     }
 
     /// This repair's row of the table.
-    #[must_use]
     pub const fn policy(self) -> Policy {
         let (during_stage, work, retry) = match self {
             Self::MissedReload | Self::OutdatedConfig | Self::Rejoin => {

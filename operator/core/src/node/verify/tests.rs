@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::change::{Course, Parent, Risk};
+use crate::kinds::restart::host::running_config;
 use crate::node::conf_file::ConfFile;
 use crate::node::precheck::{links_are_connected, parent_is_active};
 

@@ -12,7 +12,6 @@ use crate::situation::observed::HostView;
 ///
 /// The result also includes hosts whose file content is unknown, and hosts that are in a selected
 /// nodelist but have no corosync.conf themselves. Leaving them out would hide a problem.
-#[must_use]
 pub fn choose(hosts: BTreeMap<HostName, HostView>, name: &str) -> BTreeMap<HostName, HostView> {
     let all = || hosts.values().flat_map(files);
     let configs: BTreeMap<Digest, Overview> = all()

@@ -33,7 +33,6 @@ impl Kind {
         [Self::Refusal, Self::Difference, Self::Trap, Self::Risk, Self::Unmanaged];
 
     /// Whether a finding of this severity prevents adoption.
-    #[must_use]
     pub const fn refuses(self) -> bool {
         match self {
             Self::Refusal | Self::Difference => true,

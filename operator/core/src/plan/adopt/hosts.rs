@@ -103,7 +103,6 @@ fn check_manageable(Member { host, view, .. }: &Member<'_>, found: &mut Findings
 
 /// Describes the configuration that a host has in /etc/pve, in /etc/corosync and in the running
 /// daemon.
-#[must_use]
 pub fn places(view: &HostView) -> String {
     if view.unreadable.is_some() {
         return "unknown, because its status cannot be read".to_owned();

@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 use crate::conf::lint::{Effect, Reader, lint};
 use crate::conf::with_braces_restored;
 use crate::conf::{Config, Dialect, Document, objections, obsolete_keys};
-use crate::health::{HostHealth, Scope, find_problems};
+use crate::health::{Scope, find_problems};
 use crate::ids::{Digest, HostName};
 use crate::kinds::common::plan::qdevice_takeover::{Takeover, advice};
 use crate::plan::{State, propose};
@@ -51,38 +51,24 @@ pub struct Adoption {
 
 impl Adoption {
     /// Whether the spec is safe to apply, because no finding refuses adoption.
-    #[must_use]
     pub fn is_possible(&self) -> bool {
         self.desired.is_some() && !self.findings.iter().any(|finding| finding.kind.refuses())
     }
 }
 
-/// Inspects the hosts of one cluster and derives its spec.
-#[must_use]
-pub fn adopt(hosts: &BTreeMap<HostName, HostView>) -> Adoption {
-    adopt_with_health(hosts, &BTreeMap::new(), None)
-}
-
-/// Like [`adopt`], with the agents' own findings. Commands in the findings name the namespace.
-#[must_use]
-pub fn adopt_with_health(
-    hosts: &BTreeMap<HostName, HostView>,
-    health: &BTreeMap<HostName, HostHealth>,
-    namespace: Option<&str>,
-) -> Adoption {
-    inspect(hosts, health, namespace, false)
+/// Inspects the hosts of one cluster and derives its spec. Commands in the findings name the namespace.
+pub fn adopt(hosts: &BTreeMap<HostName, HostView>, namespace: Option<&str>) -> Adoption {
+    inspect(hosts, namespace, false)
 }
 
 /// Describes a cluster that has problems, so that they can be repaired. They do not refuse the
 /// adoption, and nodes without a host are in the spec too. The spec may plan changes.
-#[must_use]
 pub fn adopt_broken(hosts: &BTreeMap<HostName, HostView>) -> Adoption {
-    inspect(hosts, &BTreeMap::new(), None, true)
+    inspect(hosts, None, true)
 }
 
 fn inspect(
     hosts: &BTreeMap<HostName, HostView>,
-    health: &BTreeMap<HostName, HostHealth>,
     namespace: Option<&str>,
     is_broken: bool,
 ) -> Adoption {
@@ -108,8 +94,7 @@ fn inspect(
     }
     let namespace = namespace.map(str::to_owned);
     let scope = Scope { has_all_reports: true, namespace, ..Scope::default() };
-    let problems =
-        find_problems(&config, Situation { health, ..Situation::of_hosts(&observed) }, &scope);
+    let problems = find_problems(&config, Situation::of_hosts(&observed), &scope);
     problems::add(&problems, &renamed, &mut found);
     let mut desired = spec::describe(&config, &members, &mut found);
     if let Some(desired) = desired.as_mut().filter(|_| !found.refuses()) {
@@ -120,7 +105,6 @@ fn inspect(
 }
 
 /// Returns the findings for a corosync.conf without any information about hosts.
-#[must_use]
 pub fn read_alone(text: &str) -> Vec<Finding> {
     parse_and_lint(text).1.sorted()
 }
@@ -220,7 +204,7 @@ fn check_nothing_changes(
     observed: &ObservedCluster,
     found: &mut Findings,
 ) {
-    let report = propose(Situation::new(desired, observed)).planned.report;
+    let report = propose(Situation::new(desired, observed)).report;
     if report.state != State::Settled {
         let message =
             format!("pvecm-operator would change this cluster or be blocked: {}", report.sentence);
@@ -242,7 +226,7 @@ fn take_over_qdevice(
     let all_vote = observed.hosts.values().all(|view| !view.connected || view.device.casts);
     if let Some(takeover) = Takeover::of(config).filter(|_| all_vote) {
         desired.device = Some(DeviceWish::Present(takeover.desired()));
-        if propose(Situation::new(desired, observed)).planned.report.state == State::Settled {
+        if propose(Situation::new(desired, observed)).report.state == State::Settled {
             let message = format!(
                 "the QDevice's certificates: the spec takes the QDevice over, and needs the \
                  Secret {} only for a node that has none (see the QDevice guide)",

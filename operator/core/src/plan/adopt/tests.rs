@@ -37,7 +37,7 @@ fn grown() -> World {
 }
 
 fn adopted(world: &World) -> (DesiredCluster, Adoption) {
-    let adoption = adopt(&world.observed.hosts);
+    let adoption = adopt(&world.observed.hosts, None);
     assert!(adoption.is_possible(), "{}", summary(&adoption));
     (adoption.desired.clone().unwrap(), adoption)
 }
@@ -55,7 +55,7 @@ fn summary(adoption: &Adoption) -> String {
 fn refused(kind: Kind, damage: impl FnOnce(&mut World)) -> String {
     let mut world = grown();
     damage(&mut world);
-    let adoption = adopt(&world.observed.hosts);
+    let adoption = adopt(&world.observed.hosts, None);
     assert!(!adoption.is_possible());
     let refusing = adoption.findings.iter().filter(|found| found.kind.refuses());
     let refusing: Vec<_> = refusing.collect();
@@ -108,7 +108,7 @@ fn the_adopted_spec_plans_no_change() {
     ];
     for (name, world) in clusters {
         let (desired, _) = adopted(&world);
-        let report = propose(Situation::new(&desired, &world.observed)).planned.report;
+        let report = propose(Situation::new(&desired, &world.observed)).report;
         assert_eq!(report.state, State::Settled, "{name}: {}", report.sentence);
     }
 }
@@ -124,7 +124,7 @@ fn reports_findings_for_each_kind_of_cluster() {
     ];
     let mut all = String::new();
     for (name, world) in clusters {
-        let adoption = adopt(&world.observed.hosts);
+        let adoption = adopt(&world.observed.hosts, None);
         let possible = if adoption.is_possible() { "adopted" } else { "refused" };
         writeln!(all, "{name}: {possible}\n{}", summary(&adoption)).unwrap();
     }
@@ -346,7 +346,7 @@ fn reports_all_refusals_at_once() {
     world.host(1).claim = Claim::Other("other".to_owned());
     world.host(2).connected = false;
     world.host(3).disk_file = None;
-    let adoption = adopt(&world.observed.hosts);
+    let adoption = adopt(&world.observed.hosts, None);
     let refusing = adoption.findings.iter().filter(|found| found.kind.refuses()).count();
     assert_eq!(refusing, 3, "{}", summary(&adoption));
 }
@@ -365,7 +365,7 @@ fn refuses_when_only_the_planner_objects() {
 
 #[test]
 fn distinguishes_no_cluster_from_unreported_content() {
-    let empty = adopt(&World::new(2).observed.hosts);
+    let empty = adopt(&World::new(2).observed.hosts, None);
     assert!(summary(&empty).contains("no host belongs to a cluster"), "{}", summary(&empty));
     let mut unreported = grown();
     for n in 1..=3 {
@@ -374,7 +374,7 @@ fn distinguishes_no_cluster_from_unreported_content() {
             file.text = None;
         }
     }
-    let unreported = summary(&adopt(&unreported.observed.hosts));
+    let unreported = summary(&adopt(&unreported.observed.hosts, None));
     assert!(unreported.contains("n1, n2, n3 have not reported the content"), "{unreported}");
 }
 
@@ -423,6 +423,6 @@ fn qnetd_on_another_address_of_a_member_is_a_risk() {
     world.rewrite(|text| text.replace("  provider", device));
     let n2 = world.observed.hosts.get_mut(&host(2)).unwrap();
     n2.addresses.insert("192.0.2.9/24".parse().unwrap());
-    let findings = summary(&adopt(&world.observed.hosts));
+    let findings = summary(&adopt(&world.observed.hosts, None));
     assert!(findings.contains("Risk: The QNetd host 192.0.2.9 is the member n2"), "{findings}");
 }

@@ -63,7 +63,6 @@ impl fmt::Display for Difference {
 }
 
 /// All drift, ordered by key. Hosts that show the same difference share one entry.
-#[must_use]
 pub fn differences(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Difference> {
     let current = observed.file_in_force();
     let text = current.and_then(|file| Some(ConfText::new(file.version?, file.text.clone()?)));

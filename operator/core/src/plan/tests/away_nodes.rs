@@ -4,7 +4,7 @@ use super::drift::edit_disk;
 use super::goldens::{blocks, round, settles};
 use super::world::{World, host, id, link, moved, read, wanted_link};
 use crate::conf::{Cipher, Hash, IpVersion, LinkMode, LoggingOptions, Switch, TotemOptions};
-use crate::plan::Blocker;
+use crate::reason::Cause;
 
 /// n3 of three is away for repair, and the cluster matches the spec.
 fn repair() -> World {
@@ -50,7 +50,7 @@ fn an_away_member_without_an_address_needs_one_in_the_spec() {
     let mut world = repair();
     moved(&mut world.desired.links[0]);
     world.host(3).addresses.clear();
-    let message = blocks(&world, Blocker::AddressMissing);
+    let message = blocks(&world, Cause::AddressMissing);
     assert!(message.contains("n3 is away") && message.contains("[n3].addresses`"), "{message}");
     // The interface for this address does not exist yet.
     world.node(3).addresses = [(link(0), "10.1.0.33".to_owned())].into();
@@ -72,7 +72,7 @@ fn an_away_member_whose_corosync_runs_blocks_changes() {
         world.desired.totem.token_millis = Some(5000);
         let before = world.propose().plan.unwrap();
         spoil(&mut world);
-        let message = blocks(&world, Blocker::HostNotConnected);
+        let message = blocks(&world, Cause::HostNotConnected);
         assert!(message.contains(evidence) && message.contains("(new board)"), "{message}");
         assert!(world.prove(before).is_err());
     }
@@ -102,7 +102,7 @@ fn a_node_joins_while_a_member_is_away_if_quorum_holds_throughout() {
         world.away(members)
     };
     assert!(super::goldens::proven(&joining(4)).summary.contains("n5"));
-    let message = blocks(&joining(3), Blocker::HostAway);
+    let message = blocks(&joining(3), Cause::HostAway);
     assert!(message.contains("the running members alone have no majority"), "{message}");
 }
 
@@ -124,7 +124,7 @@ fn changes_that_need_all_members_wait_for_an_away_member() {
     for (at, spoil) in spoils.into_iter().enumerate() {
         let mut world = World::running(4, &[0]).away(4);
         spoil(&mut world);
-        let message = blocks(&world, Blocker::HostAway);
+        let message = blocks(&world, Cause::HostAway);
         assert!(message.contains("n4 (new board)"), "{at}: {message}");
     }
 }
@@ -138,7 +138,7 @@ fn changes_that_work_without_an_away_member_come_first() {
         TotemOptions { cipher, hash, token_millis: Some(5000), ..TotemOptions::default() };
     let output = round(&mut world);
     assert!(output.contains("token 5000") && !output.contains(". Set cipher"), "{output}");
-    let message = blocks(&world, Blocker::HostAway);
+    let message = blocks(&world, Cause::HostAway);
     assert!(message.contains("n3 (new board)"), "{message}");
 }
 
@@ -148,7 +148,7 @@ fn waits_if_quorum_needs_the_away_member() {
     let mut world = World::running(2, &[0]).away(2);
     (world.host(1).quorate, world.host(1).pmxcfs_writable) = (false, false);
     world.desired.totem.token_millis = Some(5000);
-    blocks(&world, Blocker::NotQuorate);
+    blocks(&world, Cause::NotQuorate);
 }
 
 /// n1 lost power while quorate and is first in order, but its file is outdated.
@@ -180,7 +180,7 @@ fn drift_is_corrected_without_an_away_member() {
 fn a_node_that_never_joined_cannot_be_away() {
     let mut world = World::running(4, &[0]).unstarted(4).away(4);
     world.desired.totem.token_millis = Some(5000);
-    blocks(&world, Blocker::HostNotConnected);
+    blocks(&world, Cause::HostNotConnected);
 }
 
 #[test]

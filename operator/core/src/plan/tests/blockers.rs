@@ -4,12 +4,13 @@
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Hash, TotemOptions};
 use crate::ids::{ConfigVersion, Fingerprint};
-use crate::plan::{Blocker, State};
+use crate::plan::State;
 use crate::pve::ha::HaState;
+use crate::reason::Cause;
 use crate::situation::join_requirements::StrayName;
 use crate::situation::observed::{Claim, FileView};
 
-fn blocks(world: &World, blocker: Blocker, named: &str) {
+fn blocks(world: &World, blocker: Cause, named: &str) {
     let planned = world.propose();
     assert_eq!(planned.report.state, State::Blocked(blocker), "{}", planned.report.sentence);
     assert!(planned.report.sentence.contains(named), "{}", planned.report.sentence);
@@ -26,7 +27,7 @@ fn joining() -> World {
 
 type Spoil = fn(&mut World);
 
-fn table(start: fn() -> World, cases: &[(Blocker, &str, Spoil)]) {
+fn table(start: fn() -> World, cases: &[(Cause, &str, Spoil)]) {
     for (blocker, named, spoil) in cases {
         let mut world = start();
         spoil(&mut world);
@@ -43,53 +44,53 @@ fn an_inconsistent_cluster_blocks_everything() {
     table(
         || World::running(3, &[0]),
         &[
-            (Blocker::HostMissing, "n2", |w| {
+            (Cause::HostMissing, "n2", |w| {
                 w.observed.hosts.remove(&host(2));
             }),
-            (Blocker::HostNotConnected, "n2", |w| w.host(2).connected = false),
-            (Blocker::HostUnreadable, "PveHost n2 is invalid: status.addresses", |w| {
+            (Cause::HostNotConnected, "n2", |w| w.host(2).connected = false),
+            (Cause::HostUnreadable, "PveHost n2 is invalid: status.addresses", |w| {
                 w.host(2).connected = false;
                 w.host(2).unreadable = Some("status.addresses".to_owned());
             }),
-            (Blocker::NotQuorate, "but n3 is not in that membership; no report from n3", |w| {
+            (Cause::NotQuorate, "but n3 is not in that membership; no report from n3", |w| {
                 *w = w.clone().away(3);
                 (w.host(3).absence, w.host(3).connected) = (None, true);
             }),
-            (Blocker::HostClaimed, "n2", |w| w.host(2).claim = Claim::Other("test".to_owned())),
-            (Blocker::HostIsWitness, "n2", |w| w.host(2).witness = true),
-            (Blocker::NameMismatch, "restore the name of a renamed member", |w| {
+            (Cause::HostClaimed, "n2", |w| w.host(2).claim = Claim::Other("test".to_owned())),
+            (Cause::HostIsWitness, "n2", |w| w.host(2).witness = true),
+            (Cause::NameMismatch, "restore the name of a renamed member", |w| {
                 w.host(2).hostname = "x2".to_owned();
             }),
-            (Blocker::NameMismatch, "n2 has the host name `x2`", |w| {
+            (Cause::NameMismatch, "n2 has the host name `x2`", |w| {
                 w.host(2).hostname = "x2".to_owned();
             }),
-            (Blocker::HostsDisagree, "n2", |w| w.host(2).disk_file = None),
-            (Blocker::HostsDisagree, "start pve-cluster", |w| {
+            (Cause::HostsDisagree, "n2", |w| w.host(2).disk_file = None),
+            (Cause::HostsDisagree, "start pve-cluster", |w| {
                 (w.host(2).pmxcfs_file, w.host(2).pmxcfs_writable) = (None, false);
             }),
-            (Blocker::HostsDisagree, "n2", |w| w.host(2).running_version = Some(ConfigVersion(6))),
-            (Blocker::HostsDisagree, "n2", |w| w.host(2).ring = Some("other".to_owned())),
-            (Blocker::NotQuorate, "n2", |w| w.host(2).running_version = None),
-            (Blocker::NotQuorate, "n2", |w| w.host(2).quorate = false),
-            (Blocker::NotQuorate, "n2", |w| {
+            (Cause::HostsDisagree, "n2", |w| w.host(2).running_version = Some(ConfigVersion(6))),
+            (Cause::HostsDisagree, "n2", |w| w.host(2).ring = Some("other".to_owned())),
+            (Cause::NotQuorate, "n2", |w| w.host(2).running_version = None),
+            (Cause::NotQuorate, "n2", |w| w.host(2).quorate = false),
+            (Cause::NotQuorate, "n2", |w| {
                 w.host(2).members.remove(&id(3));
             }),
-            (Blocker::ReadOnly, "n2", |w| w.host(2).pmxcfs_writable = false),
-            (Blocker::ForeignCluster, "`prod`", |w| w.desired.name = "test".parse().unwrap()),
-            (Blocker::MemberNotManaged, "n3", |w| {
+            (Cause::ReadOnly, "n2", |w| w.host(2).pmxcfs_writable = false),
+            (Cause::ForeignCluster, "`prod`", |w| w.desired.name = "test".parse().unwrap()),
+            (Cause::MemberNotManaged, "n3", |w| {
                 w.desired.nodes.pop();
                 w.observed.hosts.remove(&host(3));
             }),
-            (Blocker::MemberNotManaged, "n3", |w| {
+            (Cause::MemberNotManaged, "n3", |w| {
                 w.desired.nodes.pop();
                 w.host(3).claim = Claim::Free;
             }),
-            (Blocker::NobodyStays, "keeps none of the current members", |w| {
+            (Cause::NobodyStays, "keeps none of the current members", |w| {
                 w.desired.nodes.drain(..2);
                 w.desired.nodes[0].name = "n4".parse().unwrap();
                 w.desired.nodes[0].host = host(4);
             }),
-            (Blocker::NodeIdChangeNotSupported, "n2", |w| w.node(2).node_id = Some(id(9))),
+            (Cause::NodeIdChangeNotSupported, "n2", |w| w.node(2).node_id = Some(id(9))),
         ],
     );
 }
@@ -102,7 +103,7 @@ fn two_hosts_with_different_files_block() {
     file.digest = crate::ids::Digest::of(text.as_bytes());
     file.text = Some(text);
     world.host(2).pmxcfs_file = Some(file);
-    blocks(&world, Blocker::HostsDisagree, "n2");
+    blocks(&world, Cause::HostsDisagree, "n2");
 }
 
 #[test]
@@ -112,14 +113,14 @@ fn waits_until_the_config_is_reported() {
         view.pmxcfs_file.as_mut().unwrap().text = None;
         view.disk_file.as_mut().unwrap().text = None;
     }
-    blocks(&world, Blocker::ConfigUnknown, "n1, n2");
+    blocks(&world, Cause::ConfigUnknown, "n1, n2");
 }
 
 #[test]
 fn an_invalid_config_blocks() {
     let mut world = World::running(2, &[0]);
     replace_in_config(&mut world, "config_version: 7", "config_version: 7a");
-    blocks(&world, Blocker::ConfigNotUnderstood, "n1");
+    blocks(&world, Cause::ConfigNotUnderstood, "n1");
 }
 
 #[test]
@@ -127,60 +128,56 @@ fn a_joiner_that_is_not_ready_blocks() {
     table(
         joining,
         &[
-            (Blocker::HostMissing, "n3", |w| {
+            (Cause::HostMissing, "n3", |w| {
                 w.observed.hosts.remove(&host(3));
             }),
-            (Blocker::HostNotConnected, "n3", |w| w.host(3).connected = false),
-            (Blocker::HostClaimed, "n3", |w| w.host(3).claim = Claim::Other("test".to_owned())),
-            (Blocker::HostPaused, "n3", |w| w.host(3).paused = true),
-            (Blocker::HostIsWitness, "n3", |w| w.host(3).witness = true),
-            (Blocker::NameMismatch, "n3", |w| w.host(3).hostname = "x3".to_owned()),
-            (Blocker::SealingKeyMissing, "n3", |w| w.host(3).sealing_key = None),
-            (Blocker::GuestsOnJoiner, "100", |w| {
+            (Cause::HostNotConnected, "n3", |w| w.host(3).connected = false),
+            (Cause::HostClaimed, "n3", |w| w.host(3).claim = Claim::Other("test".to_owned())),
+            (Cause::HostPaused, "n3", |w| w.host(3).paused = true),
+            (Cause::HostIsWitness, "n3", |w| w.host(3).witness = true),
+            (Cause::NameMismatch, "n3", |w| w.host(3).hostname = "x3".to_owned()),
+            (Cause::SealingKeyMissing, "n3", |w| w.host(3).sealing_key = None),
+            (Cause::GuestsOnJoiner, "100", |w| {
                 w.host(3).guests.insert(100);
             }),
-            (Blocker::HostNotEmpty, "n3", |w| w.host(3).running_version = Some(ConfigVersion(1))),
-            (Blocker::ReadOnly, "may hide guests", |w| w.host(3).pmxcfs_writable = false),
-            (Blocker::NameNotResolved, "the name n3 resolves only to 127.0.1.1 on n3", |w| {
+            (Cause::HostNotEmpty, "n3", |w| w.host(3).running_version = Some(ConfigVersion(1))),
+            (Cause::ReadOnly, "may hide guests", |w| w.host(3).pmxcfs_writable = false),
+            (Cause::NameNotResolved, "the name n3 resolves only to 127.0.1.1 on n3", |w| {
                 w.host(3).fitness.name_addresses = Some(["127.0.1.1".parse().unwrap()].into());
             }),
-            (Blocker::NameNotResolved, "the name n3 resolves to nothing on n3", |w| {
+            (Cause::NameNotResolved, "the name n3 resolves to nothing on n3", |w| {
                 w.host(3).fitness.name_addresses = Some([].into());
             }),
-            (
-                Blocker::VersionsDiffer,
-                "n3 has corosync 2.4.4-pve1 and n2 has corosync 3.1.9",
-                |w| {
-                    w.host(2).fitness.corosync_version = Some("3.1.9".to_owned());
-                    w.host(3).fitness.corosync_version = Some("2.4.4-pve1".to_owned());
-                },
-            ),
-            (Blocker::VersionsDiffer, "n3 has pve-cluster 9.0.6 and n1 has pve-cluster 7.3", |w| {
+            (Cause::VersionsDiffer, "n3 has corosync 2.4.4-pve1 and n2 has corosync 3.1.9", |w| {
+                w.host(2).fitness.corosync_version = Some("3.1.9".to_owned());
+                w.host(3).fitness.corosync_version = Some("2.4.4-pve1".to_owned());
+            }),
+            (Cause::VersionsDiffer, "n3 has pve-cluster 9.0.6 and n1 has pve-cluster 7.3", |w| {
                 w.host(1).fitness.pmxcfs_version = Some("7.3".to_owned());
                 w.host(3).fitness.pmxcfs_version = Some("9.0.6".to_owned());
             }),
-            (Blocker::SshMissing, "nothing listens on port 22 of n3", |w| {
+            (Cause::SshMissing, "nothing listens on port 22 of n3", |w| {
                 w.host(3).fitness.lacks_ssh = true;
             }),
-            (Blocker::HaNotIdle, "n3 cannot join while its HA watchdog is active", |w| {
+            (Cause::HaNotIdle, "n3 cannot join while its HA watchdog is active", |w| {
                 w.host(3).ha = HaState::Active;
             }),
-            (Blocker::ClocksDiffer, "the clocks of n3 and n1 differ by more than 5 s", |w| {
+            (Cause::ClocksDiffer, "the clocks of n3 and n1 differ by more than 5 s", |w| {
                 w.host(1).fitness.clock_ahead_secs = Some(0);
                 w.host(3).fitness.clock_ahead_secs = Some(-37);
             }),
-            (Blocker::AddressMissing, "n3", |w| w.host(3).addresses.clear()),
-            (Blocker::AddressAmbiguous, "n3", |w| {
+            (Cause::AddressMissing, "n3", |w| w.host(3).addresses.clear()),
+            (Cause::AddressAmbiguous, "n3", |w| {
                 w.host(3).addresses.insert("10.0.0.99/24".parse().unwrap());
             }),
-            (Blocker::AddressNotOnHost, "n3", |w| {
+            (Cause::AddressNotOnHost, "n3", |w| {
                 w.node(3).addresses.insert(link(0), "10.0.0.77".to_owned());
             }),
-            (Blocker::AddressTaken, "n3", |w| {
+            (Cause::AddressTaken, "n3", |w| {
                 w.host(3).addresses = ["10.0.0.1/24".parse().unwrap()].into();
             }),
-            (Blocker::NodeIdTaken, "n3", |w| w.node(3).node_id = Some(id(2))),
-            (Blocker::LinkNotConnected, "n2", |w| {
+            (Cause::NodeIdTaken, "n3", |w| w.node(3).node_id = Some(id(2))),
+            (Cause::LinkNotConnected, "n2", |w| {
                 w.host(1).link_faults.insert((link(0), id(2)));
             }),
         ],
@@ -199,8 +196,8 @@ fn all_join_problems_are_reported_at_once() {
                   `spec.importGuests: true` of PveHost n3); the name n3 resolves only to 127.0.1.1 \
                   on n3, so pmxcfs cannot start; map it to an address of the host in /etc/hosts \
                   there; n3 has no address in 10.0.0.0/24, the network of link 0";
-    table(joining, &[(Blocker::GuestsOnJoiner, output, spoil)]);
-    table(|| World::new(3), &[(Blocker::GuestsOnJoiner, output, spoil)]);
+    table(joining, &[(Cause::GuestsOnJoiner, output, spoil)]);
+    table(|| World::new(3), &[(Cause::GuestsOnJoiner, output, spoil)]);
 }
 
 #[test]
@@ -208,20 +205,20 @@ fn a_listed_node_that_cannot_start_or_a_second_unstarted_node_blocks() {
     table(
         || World::running(5, &[0]).unstarted(5),
         &[
-            (Blocker::HostNotConnected, "n5", |w| w.host(5).connected = false),
-            (Blocker::HostPaused, "n5", |w| w.host(5).paused = true),
-            (Blocker::SealingKeyMissing, "n5", |w| w.host(5).sealing_key = None),
-            (Blocker::GuestsOnJoiner, "100", |w| {
+            (Cause::HostNotConnected, "n5", |w| w.host(5).connected = false),
+            (Cause::HostPaused, "n5", |w| w.host(5).paused = true),
+            (Cause::SealingKeyMissing, "n5", |w| w.host(5).sealing_key = None),
+            (Cause::GuestsOnJoiner, "100", |w| {
                 w.host(5).guests.insert(100);
             }),
-            (Blocker::LinkNotConnected, "n2", |w| {
+            (Cause::LinkNotConnected, "n2", |w| {
                 w.host(1).link_faults.insert((link(0), id(2)));
             }),
-            (Blocker::AuthkeysDiffer, "n3", |w| {
+            (Cause::AuthkeysDiffer, "n3", |w| {
                 w.host(3).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
             }),
-            (Blocker::NotQuorate, "n2", |w| w.host(2).running_version = None),
-            (Blocker::HostsDisagree, "n4", |w| *w = w.clone().unstarted(4)),
+            (Cause::NotQuorate, "n2", |w| w.host(2).running_version = None),
+            (Cause::HostsDisagree, "n4", |w| *w = w.clone().unstarted(4)),
         ],
     );
 }
@@ -234,16 +231,16 @@ fn a_joiner_of_another_cluster_blocks() {
     let text = file.text.unwrap().replace("cluster_name: prod", "cluster_name: test");
     let digest = crate::ids::Digest::of(text.as_bytes());
     world.host(3).disk_file = Some(FileView { version: file.version, digest, text: Some(text) });
-    blocks(&world, Blocker::ForeignCluster, "n3");
+    blocks(&world, Cause::ForeignCluster, "n3");
 }
 
 #[test]
 fn last_man_standing_blocks_a_join_but_not_a_link() {
     let mut world = joining();
     replace_in_config(&mut world, "votequorum\n", "votequorum\n  last_man_standing: 1\n");
-    blocks(&world, Blocker::QuorumOptionsNotSupported, "last_man_standing");
+    blocks(&world, Cause::QuorumOptionsNotSupported, "last_man_standing");
     world.desired.links.push(wanted_link(1, None));
-    blocks(&world, Blocker::QuorumOptionsNotSupported, "last_man_standing");
+    blocks(&world, Cause::QuorumOptionsNotSupported, "last_man_standing");
     world.desired.nodes.pop();
     assert_eq!(world.propose().report.state, State::Proposing);
 }
@@ -253,40 +250,40 @@ fn links_that_cannot_be_changed_safely_block() {
     table(
         || World::running(3, &[0, 1]),
         &[
-            (Blocker::LastLink, "link 0", |w| {
+            (Cause::LastLink, "link 0", |w| {
                 w.desired.links.pop();
                 w.host(1).link_faults.insert((link(0), id(2)));
             }),
-            (Blocker::LinkNotConnected, "n2", |w| {
+            (Cause::LinkNotConnected, "n2", |w| {
                 w.desired.links = vec![wanted_link(0, None), wanted_link(2, None)];
                 w.host(2).link_faults.insert((link(0), id(3)));
             }),
-            (Blocker::AddressMissing, "n1", |w| {
+            (Cause::AddressMissing, "n1", |w| {
                 w.desired.links[1].network = Some("10.9.0.0/24".parse().unwrap());
             }),
-            (Blocker::AddressAmbiguous, "10.1.1.77", |w| {
+            (Cause::AddressAmbiguous, "10.1.1.77", |w| {
                 w.desired.links[1].network = Some("10.1.1.0/24".parse().unwrap());
                 w.host(2).addresses.insert("10.1.1.77/24".parse().unwrap());
             }),
-            (Blocker::AddressNotOnHost, "n2", |w| {
+            (Cause::AddressNotOnHost, "n2", |w| {
                 w.node(2).addresses.insert(link(1), "10.0.5.99".to_owned());
             }),
-            (Blocker::AddressNotOnHost, "n2", |w| {
+            (Cause::AddressNotOnHost, "n2", |w| {
                 w.desired.links[1].options.port = Some(5500);
                 w.host(2).addresses.clear();
             }),
-            (Blocker::AddressTaken, "n2", |w| {
+            (Cause::AddressTaken, "n2", |w| {
                 w.host(2).addresses.insert("10.0.1.3/24".parse().unwrap());
                 w.node(2).addresses.insert(link(1), "10.0.1.3".to_owned());
             }),
-            (Blocker::AddressMissing, "n3", |w| {
+            (Cause::AddressMissing, "n3", |w| {
                 w.desired.links.push(wanted_link(2, None));
                 w.host(3).addresses.clear();
             }),
-            (Blocker::NoVotes, "vote", |w| {
+            (Cause::NoVotes, "vote", |w| {
                 w.desired.nodes.iter_mut().for_each(|n| n.votes = Some(0));
             }),
-            (Blocker::VersionExhausted, "config_version", |w| {
+            (Cause::VersionExhausted, "config_version", |w| {
                 w.desired.links.pop();
                 w.observed.reserved_version = ConfigVersion(u64::MAX);
             }),
@@ -304,7 +301,7 @@ fn a_link_without_a_fallback_does_not_move() {
         }
         world
     };
-    blocks(&moving(), Blocker::NoSpareLink, "link 3");
+    blocks(&moving(), Cause::NoSpareLink, "link 3");
     let mut world = moving();
     world.host(1).link_faults.remove(&(link(6), id(2)));
     assert_eq!(world.propose().report.state, State::Proposing);
@@ -315,26 +312,26 @@ fn a_missing_or_unsuitable_host_blocks_creation() {
     table(
         || World::new(3),
         &[
-            (Blocker::HostMissing, "n3", |w| {
+            (Cause::HostMissing, "n3", |w| {
                 w.observed.hosts.remove(&host(3));
             }),
-            (Blocker::HostNotConnected, "n2", |w| w.host(2).connected = false),
-            (Blocker::AddressMissing, "n3", |w| w.host(3).addresses.clear()),
-            (Blocker::NameMismatch, "n3", |w| w.host(3).hostname = "other".to_owned()),
-            (Blocker::HostPaused, "n1", |w| w.host(1).paused = true),
-            (Blocker::NameNotResolved, "n1", |w| {
+            (Cause::HostNotConnected, "n2", |w| w.host(2).connected = false),
+            (Cause::AddressMissing, "n3", |w| w.host(3).addresses.clear()),
+            (Cause::NameMismatch, "n3", |w| w.host(3).hostname = "other".to_owned()),
+            (Cause::HostPaused, "n1", |w| w.host(1).paused = true),
+            (Cause::NameNotResolved, "n1", |w| {
                 w.host(1).fitness.name_addresses = Some([].into());
             }),
-            (Blocker::SshMissing, "port 22 of n1", |w| w.host(1).fitness.lacks_ssh = true),
-            (Blocker::HaNotIdle, "n1 cannot join while its HA watchdog is active", |w| {
+            (Cause::SshMissing, "port 22 of n1", |w| w.host(1).fitness.lacks_ssh = true),
+            (Cause::HaNotIdle, "n1 cannot join while its HA watchdog is active", |w| {
                 w.host(1).ha = HaState::Active;
             }),
-            (Blocker::ClocksDiffer, "n3 and n1", |w| {
+            (Cause::ClocksDiffer, "n3 and n1", |w| {
                 w.host(1).fitness.clock_ahead_secs = Some(6);
                 w.host(3).fitness.clock_ahead_secs = Some(0);
             }),
-            (Blocker::AddressMissing, "link", |w| w.desired.links.clear()),
-            (Blocker::NoVotes, "vote", |w| {
+            (Cause::AddressMissing, "link", |w| w.desired.links.clear()),
+            (Cause::NoVotes, "vote", |w| {
                 w.desired.nodes.iter_mut().for_each(|n| n.votes = Some(0));
             }),
         ],
@@ -354,13 +351,13 @@ fn a_rotation_needs_known_authkeys_and_public_keys() {
     table(
         rotating,
         &[
-            (Blocker::AuthkeyUnknown, "n2", |w| w.host(2).authkey = None),
-            (Blocker::SealingKeyMissing, "n2", |w| w.host(2).sealing_key = None),
-            (Blocker::AuthkeyElsewhere, "keyfile", |w| {
+            (Cause::AuthkeyUnknown, "n2", |w| w.host(2).authkey = None),
+            (Cause::SealingKeyMissing, "n2", |w| w.host(2).sealing_key = None),
+            (Cause::AuthkeyElsewhere, "keyfile", |w| {
                 replace_in_config(w, "  version: 2\n", "  version: 2\n  keyfile: /etc/other\n");
             }),
-            (Blocker::HostNotConnected, "n2", |w| w.host(2).connected = false),
-            (Blocker::HostPaused, "n2", |w| w.host(2).paused = true),
+            (Cause::HostNotConnected, "n2", |w| w.host(2).connected = false),
+            (Cause::HostPaused, "n2", |w| w.host(2).paused = true),
         ],
     );
     let mut maker = rotating();
@@ -373,8 +370,8 @@ fn members_with_different_authkeys_are_not_reloaded() {
     let differ = |world: &mut World| {
         world.host(3).authkey.as_mut().unwrap().fingerprint = Fingerprint::of(b"other");
     };
-    let cases: &[(Blocker, &str, Spoil)] =
-        &[(Blocker::AuthkeysDiffer, "n3 and n1 have different authkeys", differ)];
+    let cases: &[(Cause, &str, Spoil)] =
+        &[(Cause::AuthkeysDiffer, "n3 and n1 have different authkeys", differ)];
     table(|| World::running(3, &[0]), cases);
     table(rotating, cases);
     // An unused key does no harm until encryption is enabled.
@@ -385,7 +382,7 @@ fn members_with_different_authkeys_are_not_reloaded() {
     let cipher = Some(Cipher::Aes256);
     let hash = Some(Hash::Sha256);
     world.desired.totem = TotemOptions { cipher, hash, ..TotemOptions::default() };
-    blocks(&world, Blocker::AuthkeysDiffer, "n3");
+    blocks(&world, Cause::AuthkeysDiffer, "n3");
 }
 
 /// Otherwise the administrator would repair the file of a host whose corosync is down for another
@@ -394,11 +391,11 @@ fn members_with_different_authkeys_are_not_reloaded() {
 fn the_exit_reason_of_corosync_is_reported_before_outdated_files() {
     let mut world = World::running(3, &[0]);
     spoil_disk_of(&mut world, 2);
-    blocks(&world, Blocker::HostsDisagree, "n2");
+    blocks(&world, Cause::HostsDisagree, "n2");
     let host = world.host(2);
     host.running_version = None;
     host.idle = Some("corosync ended by itself".to_owned());
-    blocks(&world, Blocker::NotQuorate, "n2: corosync ended by itself");
+    blocks(&world, Cause::NotQuorate, "n2: corosync ended by itself");
 }
 
 fn spoil_disk_of(world: &mut World, number: u32) {
@@ -417,11 +414,7 @@ fn mixed_corosync_versions_block_reloads() {
     }
     assert_eq!(world.propose().report.state, State::Settled);
     world.desired.links.push(wanted_link(1, None));
-    blocks(
-        &world,
-        Blocker::VersionsDiffer,
-        "n1 has corosync 3.1.7-1 and n3 has corosync 3.1.9-pve1",
-    );
+    blocks(&world, Cause::VersionsDiffer, "n1 has corosync 3.1.7-1 and n3 has corosync 3.1.9-pve1");
     version(&mut world, 3, "3.1.7-2");
     assert_eq!(world.propose().report.state, State::Proposing);
     // Quorum recovery does not wait for an upgrade.

@@ -9,9 +9,9 @@ use super::repairs::symptoms;
 use super::rescue::cut;
 use super::restore::{cluster, file};
 use super::transport::to_udpu;
-use super::world::{World, host};
+use super::world::World;
 use crate::conf::{Cipher, Hash};
-use crate::health::{Code, HostHealth};
+use crate::health::Code;
 use crate::plan::propose;
 use crate::reason::{Cause, Obstacle};
 use crate::rollout::ManagedCluster;
@@ -23,11 +23,25 @@ use crate::situation::rehearsal::Rehearsal;
 pub(crate) const OF_THE_OPERATOR: [Cause; 3] =
     [Cause::StatusFromBackup, Cause::TrialsRunning, Cause::TrialFailed];
 
+/// Those, and the causes that the guards' cases trigger.
+pub(crate) const TESTED_ELSEWHERE: [Cause; 10] = [
+    Cause::NameInUse,
+    Cause::MergeLosesGuests,
+    Cause::GuestWouldRunTwice,
+    Cause::StatusFromBackup,
+    Cause::TrialsRunning,
+    Cause::TrialFailed,
+    Cause::EditUnwanted,
+    Cause::KeyWouldBeLost,
+    Cause::DatabaseMayBeNewest,
+    Cause::RepairNotNeeded,
+];
+
 /// Builds a state, and returns what stops its next change.
 type State = fn() -> Option<Obstacle>;
 
 pub(crate) const STATES: &[(Cause, State)] = &[
-    (Cause::EditsNotAllowed, || moving(|case| _ = case.setup.settings.remove(&host(2)))),
+    (Cause::EditsNotAllowed, || moving(|case| case.world.host(2).settings = None)),
     (Cause::AddressUnusable, || {
         moving(|case| case.setup.management.network = "10.6.0.0/30".parse().ok())
     }),
@@ -82,8 +96,9 @@ pub(crate) const STATES: &[(Cause, State)] = &[
         state.decide().obstacle
     }),
     (Cause::NodeRunsServer, || {
-        let health = &[(host(4), HostHealth { runs_server: true, ..HostHealth::default() })].into();
-        propose(Situation { health, ..shrinking(4, 3).situation() }).obstacle
+        let mut world = shrinking(4, 3);
+        world.host(4).health.runs_server = true;
+        world.propose().obstacle
     }),
 ];
 

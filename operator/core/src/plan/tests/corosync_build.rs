@@ -4,16 +4,16 @@
 use super::goldens::{round, settles};
 use super::transport::{on_udpu, to_udpu};
 use super::world::World;
-use crate::change::feature::Feature;
 use crate::conf::{Cipher, Hash};
 use crate::guard::Refusal;
 use crate::ids::Fingerprint;
-use crate::plan::{Blocker, State, propose};
+use crate::plan::{State, propose};
 use crate::reason::Cause;
+use crate::situation::join_requirements::Feature;
 
 pub(super) const DEFAULT_BUILD: &[Feature] =
     &[Feature::CorosyncEnforceEncryption, Feature::CorosyncWithoutUdpu];
-const FULL_BUILD: &[Feature] = &[Feature::CorosyncUnencrypted, Feature::CorosyncUdpu];
+const FULL_BUILD: &[Feature] = &[];
 
 pub(super) fn upgrade(world: &mut World, hosts: &[u32], build: &[Feature]) {
     for number in hosts {
@@ -107,7 +107,7 @@ fn a_default_build_refuses_a_spec_without_encryption() {
 
 #[test]
 fn udpu_is_refused_only_for_a_build_that_is_known_to_lack_it() {
-    let only_unencrypted: &[_] = &[Feature::CorosyncUnencrypted, Feature::CorosyncWithoutUdpu];
+    let only_unencrypted: &[_] = &[Feature::CorosyncWithoutUdpu];
     for build in [DEFAULT_BUILD, only_unencrypted] {
         let mut world = to_udpu();
         upgrade(&mut world, &[1, 2, 3], build);
@@ -157,7 +157,7 @@ fn a_default_build_needs_matching_authkeys_without_encryption_settings() {
     let proposed = world.propose().plan.unwrap();
 
     upgrade(&mut world, &[1, 2, 3], DEFAULT_BUILD);
-    refused(&world, Blocker::AuthkeysDiffer.into());
+    refused(&world, Cause::AuthkeysDiffer);
     let refusal = world.prove(proposed).unwrap_err();
     assert!(matches!(refusal, Refusal::AuthkeysDiffer { .. }), "{refusal}");
 }

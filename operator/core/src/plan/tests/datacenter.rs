@@ -4,11 +4,12 @@ use super::goldens::{blocks, proven};
 use super::world::{World, host, wanted_link};
 use crate::change::{Action, Course, Plan, Proposed, Risk};
 use crate::ids::Digest;
+use crate::plan::State;
 use crate::plan::drift::differences;
-use crate::plan::{Blocker, State};
 use crate::pve::datacenter::{
     DatacenterView, Lines, Traffic, Transfer, TransferType, TransferWish,
 };
+use crate::reason::Cause;
 use crate::situation::desired::Drift;
 
 /// Each node has one address in this network, 10.1.2.n.
@@ -99,15 +100,15 @@ fn reports_each_node_without_exactly_one_unique_address() {
     world.host(2).addresses.insert("10.1.2.22/24".parse().unwrap());
     let expected = "n2 has 10.1.2.2 and 10.1.2.22 in 10.1.2.0/24, the network of `migration`, but \
                     only one address per node is allowed";
-    assert_eq!(blocks(&world, Blocker::TransferNetworkUnfit), expected);
+    assert_eq!(blocks(&world, Cause::TransferNetworkUnfit), expected);
     world.host(3).addresses.retain(|net| net.addr().to_string() != "10.1.2.3");
-    let message = blocks(&world, Blocker::TransferNetworkUnfit);
+    let message = blocks(&world, Cause::TransferNetworkUnfit);
     assert!(message.starts_with(expected), "{message}");
     assert!(message.ends_with("; n3 has no address in 10.1.2.0/24, the network of `migration`"));
     let mut same = on_lan("");
     same.host(3).addresses.retain(|net| net.addr().to_string() != "10.1.2.3");
     same.host(3).addresses.insert("10.1.2.1/24".parse().unwrap());
-    let message = blocks(&same, Blocker::TransferNetworkUnfit);
+    let message = blocks(&same, Cause::TransferNetworkUnfit);
     assert_eq!(message, "n1 and n3 both have 10.1.2.1, in the network of `migration`");
     // One address with two prefixes is one address.
     let mut twice = on_lan("");
@@ -119,9 +120,9 @@ fn reports_each_node_without_exactly_one_unique_address() {
 fn waits_until_all_members_report_the_same_file() {
     let mut world = on_lan("keyboard: de\n");
     world.host(2).datacenter = Some(DatacenterView::of(b"keyboard: fr\n"));
-    assert!(blocks(&world, Blocker::DatacenterUnknown).contains("n1 and n2"));
+    assert!(blocks(&world, Cause::DatacenterUnknown).contains("n1 and n2"));
     world.host(2).datacenter = None;
-    assert!(blocks(&world, Blocker::DatacenterUnknown).contains("n2 has not reported"));
+    assert!(blocks(&world, Cause::DatacenterUnknown).contains("n2 has not reported"));
     let mut bare = World::running(3, &[0]);
     bare.host(2).datacenter = None;
     assert_eq!(bare.propose().report.state, State::Settled, "not managed");
@@ -130,7 +131,7 @@ fn waits_until_all_members_report_the_same_file() {
 #[test]
 fn an_invalid_line_blocks_until_it_is_corrected() {
     let message =
-        blocks(&on_lan("migration: network=10.0.0.0/8\n"), Blocker::DatacenterNotUnderstood);
+        blocks(&on_lan("migration: network=10.0.0.0/8\n"), Cause::DatacenterNotUnderstood);
     assert!(message.contains("`migration` line in /etc/pve/datacenter.cfg"), "{message}");
     assert!(message.contains("`type` is required"), "{message}");
 }
@@ -139,7 +140,7 @@ fn an_invalid_line_blocks_until_it_is_corrected() {
 fn a_read_only_etc_pve_blocks() {
     let mut world = on_lan("");
     world.host(1).pmxcfs_writable = false;
-    assert!(blocks(&world, Blocker::ReadOnly).contains("n1"));
+    assert!(blocks(&world, Cause::ReadOnly).contains("n1"));
 }
 
 #[test]
@@ -148,7 +149,7 @@ fn an_away_member_only_needs_an_address_in_its_last_report() {
     let plan = proven(&world);
     assert_eq!(plan.stages[0].group.len(), 2);
     world.host(3).addresses.clear();
-    assert!(blocks(&world, Blocker::TransferNetworkUnfit).contains("n3 has no address"));
+    assert!(blocks(&world, Cause::TransferNetworkUnfit).contains("n3 has no address"));
 }
 
 #[test]

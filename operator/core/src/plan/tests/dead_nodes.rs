@@ -4,8 +4,9 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::Risk;
 use crate::guard::Refusal;
-use crate::plan::{Blocker, State};
+use crate::plan::State;
 use crate::pve::ha::HaState;
+use crate::reason::Cause;
 use crate::situation::observed::Absence;
 
 /// n4 of four is declared dead and unreachable.
@@ -86,7 +87,7 @@ fn a_reachable_node_is_not_removed_as_dead() {
         let before = world.propose().plan.unwrap();
         spoil(&mut world);
         let planned = world.propose();
-        assert_eq!(planned.report.state, State::Blocked(Blocker::DeadIsSeen));
+        assert_eq!(planned.report.state, State::Blocked(Cause::DeadIsSeen));
         let message = planned.report.sentence;
         assert!(message.contains(evidence) && message.contains("(PDU port 7 off)"), "{message}");
         let verdict = world.prove(before).unwrap_err();
@@ -103,7 +104,7 @@ fn the_watchdog_of_a_dead_node_is_ignored() {
     super::goldens::proven(&world);
     world.host(3).ha = HaState::Active;
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::HaNotIdle));
+    assert_eq!(planned.report.state, State::Blocked(Cause::HaNotIdle));
 }
 
 #[test]
@@ -113,7 +114,7 @@ fn a_dead_node_is_not_removed_without_quorum() {
         world.host(number).quorate = false;
     }
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
+    assert_eq!(planned.report.state, State::Blocked(Cause::NotQuorate));
 }
 
 #[test]
@@ -122,7 +123,7 @@ fn guests_block_the_removal_of_a_dead_node() {
     let before = world.propose().plan.unwrap();
     world.host(4).guests = [100].into();
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
+    assert_eq!(planned.report.state, State::Blocked(Cause::StillReferenced));
     let message = planned.report.sentence;
     assert!(message.contains("move the files of its guests from /etc/pve/nodes/n4"), "{message}");
     let verdict = world.prove(before);

@@ -8,7 +8,8 @@ use crate::conf::Debugging;
 use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, Digest};
 use crate::plan::drift::HostDrift;
-use crate::plan::{Blocker, State, projection};
+use crate::plan::{State, projection};
+use crate::reason::Cause;
 use crate::situation::desired::Drift;
 use crate::situation::observed::LastSynced;
 use crate::situation::qdevice::AlgorithmWish;
@@ -122,7 +123,7 @@ fn waits_for_a_host_that_has_only_just_changed() {
     let mut world = edited_disk(3);
     world.host(3).drift.clear();
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::HostsDisagree));
+    assert_eq!(planned.report.state, State::Blocked(Cause::HostsDisagree));
 }
 
 #[test]
@@ -133,7 +134,7 @@ fn does_not_restore_a_config_that_no_member_runs() {
         world.host(number).running_version = Some(ConfigVersion(8));
     }
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::HostsDisagree));
+    assert_eq!(planned.report.state, State::Blocked(Cause::HostsDisagree));
 }
 
 /// n1, n2 and n3 as the last change left them, with a coefficient that the spec manages.

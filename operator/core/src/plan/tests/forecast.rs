@@ -5,7 +5,8 @@ use super::world::{World, host, link, wanted_link};
 use crate::change::Risk;
 use crate::conf::{IpVersion, LinkMode};
 use crate::guard::Refusal;
-use crate::plan::{Blocker, State, forecast};
+use crate::plan::{State, later_changes};
+use crate::reason::Cause;
 use crate::situation::qdevice::AlgorithmWish;
 
 /// n1 to n3 run. The spec names n4 in place of n3.
@@ -20,7 +21,7 @@ fn replacing() -> World {
 /// Checks that the forecast lists exactly the changes that are then planned one by one.
 fn forecast_comes_true(mut world: World) -> usize {
     let first = proven(&world);
-    let predicted = forecast(&world.desired, &world.observed, &first.stages);
+    let predicted = later_changes(world.situation(), &first.stages);
     assert_eq!(predicted.blocked, None);
     world.apply(&first);
     for change in &predicted.changes {
@@ -43,23 +44,23 @@ fn a_new_qdevice_takes_one_change() {
 fn a_mistyped_node_name_removes_no_member() {
     let mut world = World::running(3, &[0]);
     (world.node(3).name, world.node(3).host) = ("m3".parse().unwrap(), "m3".parse().unwrap());
-    let message = blocks(&world, Blocker::HostMissing);
+    let message = blocks(&world, Cause::HostMissing);
     assert!(message.contains("no PveHost m3") && message.contains("Remove n3 "), "{message}");
     world.host(3).stop();
     let mut stopped = world.clone().without(&[3]);
     (stopped.host(3).connected, stopped.host(3).absence) = (true, None);
-    blocks(&stopped, Blocker::HostMissing);
+    blocks(&stopped, Cause::HostMissing);
 }
 
 #[test]
 fn no_member_is_removed_while_its_replacement_cannot_join() {
     type Spoil = fn(&mut World);
-    let cases: [(Blocker, Spoil); 5] = [
-        (Blocker::HostNotConnected, |world| world.host(4).connected = false),
-        (Blocker::HostPaused, |world| world.host(4).paused = true),
-        (Blocker::GuestsOnJoiner, |world| world.host(4).guests = [100].into()),
-        (Blocker::AddressMissing, |world| world.host(4).addresses.clear()),
-        (Blocker::NodeIdTaken, |world| world.node(3).node_id = Some(3.try_into().unwrap())),
+    let cases: [(Cause, Spoil); 5] = [
+        (Cause::HostNotConnected, |world| world.host(4).connected = false),
+        (Cause::HostPaused, |world| world.host(4).paused = true),
+        (Cause::GuestsOnJoiner, |world| world.host(4).guests = [100].into()),
+        (Cause::AddressMissing, |world| world.host(4).addresses.clear()),
+        (Cause::NodeIdTaken, |world| world.node(3).node_id = Some(3.try_into().unwrap())),
     ];
     for (blocker, spoil) in cases {
         let mut world = replacing();
@@ -73,21 +74,21 @@ fn no_member_is_removed_while_a_later_one_cannot_leave() {
     let mut world = World::running(5, &[0]);
     world.desired.nodes.truncate(3);
     world.host(4).guests.insert(104);
-    assert!(blocks(&world, Blocker::StillReferenced).contains("n4"));
+    assert!(blocks(&world, Cause::StillReferenced).contains("n4"));
 }
 
 #[test]
 fn a_working_qdevice_is_not_removed_for_a_spec_that_cannot_have_one() {
     let mut votes = World::running(2, &[0]).voting(AlgorithmWish::Auto);
     votes.node(1).votes = Some(2);
-    assert!(blocks(&votes, Blocker::DeviceUnfit).contains("2 votes"));
+    assert!(blocks(&votes, Cause::DeviceUnfit).contains("2 votes"));
 
     let mut odd = World::new(3);
     odd.install(&[(1, 1), (2, 1)], &[0]);
     let third = odd.desired.nodes.pop().unwrap();
     let mut odd = odd.voting(AlgorithmWish::FfSplit);
     odd.desired.nodes.push(third);
-    assert!(blocks(&odd, Blocker::DeviceUnfit).contains("even number"));
+    assert!(blocks(&odd, Cause::DeviceUnfit).contains("even number"));
 }
 
 #[test]
@@ -98,7 +99,7 @@ fn a_temporary_obstacle_does_not_block_a_change_that_removes_nothing() {
     world.host(4).connected = false;
     assert!(proven(&world).summary.contains("Add link 1"));
     world.observed.hosts.remove(&host(4));
-    blocks(&world, Blocker::HostMissing);
+    blocks(&world, Cause::HostMissing);
 }
 
 #[test]
@@ -110,7 +111,7 @@ fn repairs_go_ahead_although_the_spec_cannot_be_reached() {
         let mut world = world.without(dead);
         assert!(round(&mut world).contains(repair));
         assert!(round(&mut world).contains("Rotate the authkey"));
-        blocks(&world, Blocker::HostMissing);
+        blocks(&world, Cause::HostMissing);
     }
 }
 
@@ -143,7 +144,7 @@ fn a_later_change_that_a_guard_refuses_stops_the_first() {
     world.install(&[(1, 1), (2, 1), (3, 1)], &[0]);
     world.desired.totem.ip_version = Some(IpVersion::Ipv6);
     world.desired.links[0].options.priority = Some(5);
-    assert!(blocks(&world, Blocker::LaterChangeRefused).contains("ConfigInvalid"));
+    assert!(blocks(&world, Cause::LaterChangeRefused).contains("ConfigInvalid"));
 }
 
 #[test]
@@ -166,7 +167,7 @@ fn the_forecast_lists_the_changes_that_really_follow() {
     world.desired.totem.ip_version = Some(IpVersion::Ipv4);
     world.desired.key_generation = 1;
     assert_eq!(forecast_comes_true(world), 6);
-    assert_eq!(forecast_comes_true(World::new(4).witnessed(AlgorithmWish::Auto)), 3);
+    assert_eq!(forecast_comes_true(World::new(4).witnessed(AlgorithmWish::Auto)), 1);
 }
 
 pub(super) fn with_corosync(world: &mut World, versions: &[&str]) {
@@ -182,7 +183,7 @@ fn a_host_with_another_corosync_version_does_not_join() {
     with_corosync(&mut world, &["3.1.10-pve1", "3.1.10-pve1", "3.1.10-pve2", "3.1.10-pve3"]);
     let join = proven(&world);
     world.host(4).fitness.corosync_version = Some("3.1.9-pve2".to_owned());
-    assert!(blocks(&world, Blocker::VersionsDiffer).contains("n4 has corosync 3.1.9-pve2"));
+    assert!(blocks(&world, Cause::VersionsDiffer).contains("n4 has corosync 3.1.9-pve2"));
     let refusal = world.prove(join).map(drop).unwrap_err();
     assert!(matches!(refusal, Refusal::ViewNotSound { .. }), "{refusal}");
 }
@@ -197,5 +198,5 @@ fn the_one_member_with_another_corosync_version_can_be_removed() {
     round(&mut world);
     settles(&world);
     other.desired.nodes.remove(0);
-    blocks(&other, Blocker::VersionsDiffer);
+    blocks(&other, Cause::VersionsDiffer);
 }

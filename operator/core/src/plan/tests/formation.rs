@@ -1,25 +1,16 @@
 //! Forming a cluster of several nodes in one change.
 
 use super::world::{World, host, id, read};
-use crate::change::feature::Feature;
 use crate::change::{Plan, Proposed};
-use crate::plan::{Blocker, State, forecast};
-
-/// Standalone hosts whose agents have all features.
-pub(crate) fn new_hosts(nodes: u32) -> World {
-    let mut world = World::new(nodes);
-    for view in world.observed.hosts.values_mut() {
-        view.fitness.features = Feature::ALL.iter().copied().collect();
-    }
-    world
-}
+use crate::plan::{State, later_changes};
+use crate::reason::Cause;
 
 /// Returns the next plan, which the guards accept, and the summaries of the changes after it.
 fn planned(world: &World) -> (Plan<Proposed>, Vec<String>) {
     let planned = world.propose();
     let next = planned.plan.unwrap_or_else(|| panic!("{:?}", planned.report));
     world.prove(next.clone()).unwrap();
-    let later = forecast(&world.desired, &world.observed, &next.stages);
+    let later = later_changes(world.situation(), &next.stages);
     assert_eq!(later.blocked, None);
     (next, later.changes.into_iter().map(|change| change.summary).collect())
 }
@@ -27,7 +18,7 @@ fn planned(world: &World) -> (Plan<Proposed>, Vec<String>) {
 #[test]
 fn a_cluster_of_any_size_forms_in_one_change() {
     for nodes in [2, 3, 16, 64] {
-        let (plan, later) = planned(&new_hosts(nodes));
+        let (plan, later) = planned(&World::new(nodes));
         assert_eq!((plan.stages.len(), later.len()), (2, 0), "{nodes} nodes");
         assert_eq!(read(&plan.stages[1].config).nodes.len(), nodes as usize);
     }
@@ -35,7 +26,7 @@ fn a_cluster_of_any_size_forms_in_one_change() {
 
 #[test]
 fn the_first_node_of_the_spec_keeps_its_database_whatever_its_id_and_votes() {
-    let mut world = new_hosts(3);
+    let mut world = World::new(3);
     world.desired.nodes.rotate_right(1);
     (world.node(1).node_id, world.node(1).votes) = (Some(id(7)), Some(0));
     world.node(2).votes = Some(3);
@@ -49,17 +40,8 @@ fn the_first_node_of_the_spec_keeps_its_database_whatever_its_id_and_votes() {
 
 #[test]
 fn guests_on_another_node_block_the_formation() {
-    let mut world = new_hosts(3);
+    let mut world = World::new(3);
     world.host(2).guests = [100].into();
     let report = world.propose().report;
-    assert_eq!(report.state, State::Blocked(Blocker::GuestsOnJoiner));
-}
-
-#[test]
-fn one_old_agent_makes_the_nodes_join_one_by_one() {
-    let mut world = new_hosts(3);
-    world.host(3).fitness.features.clear();
-    let (plan, later) = planned(&world);
-    assert_eq!(plan.summary, "Create the cluster prod on n1");
-    assert_eq!(later, ["Join n2 to the cluster prod", "Join n3 to the cluster prod"]);
+    assert_eq!(report.state, State::Blocked(Cause::GuestsOnJoiner));
 }

@@ -9,7 +9,8 @@ use crate::conf::{
     LoggingOptions, Priority, Switch, TotemOptions,
 };
 use crate::net::link_quality::Limits;
-use crate::plan::{Blocker, State};
+use crate::plan::State;
+use crate::reason::Cause;
 
 /// Formats a plan for review.
 fn shown<S>(plan: &Plan<S>) -> String {
@@ -34,7 +35,7 @@ fn shown<S>(plan: &Plan<S>) -> String {
 
 /// Asserts that planning stops for this reason (blocker), and returns the message.
 #[track_caller]
-pub(super) fn blocks(world: &World, blocker: Blocker) -> String {
+pub(super) fn blocks(world: &World, blocker: Cause) -> String {
     let report = world.propose().report;
     assert_eq!(report.state, State::Blocked(blocker), "{}", report.sentence);
     report.sentence
@@ -76,9 +77,16 @@ fn one_node_forms_with_one_vote() {
 }
 
 #[test]
-fn three_nodes_form_and_join_one_by_one() {
+fn three_nodes_form_in_one_change() {
     let mut world = World::new(3);
     insta::assert_snapshot!("three_nodes_1_form", round(&mut world));
+    settles(&world);
+}
+
+#[test]
+fn two_nodes_join_a_single_one_in_turn() {
+    let mut world = World::new(3);
+    world.install(&[(1, 1)], &[0]);
     insta::assert_snapshot!("three_nodes_2_join", round(&mut world));
     insta::assert_snapshot!("three_nodes_3_join", round(&mut world));
     settles(&world);
@@ -448,7 +456,6 @@ fn a_new_cluster_gets_all_options_of_the_spec() {
     world.desired.totem.hash = Some(Hash::Sha256);
     let formed = round(&mut world);
     assert!(formed.contains("  token: 2000\n") && formed.contains("    mcastport: 5500\n"));
-    round(&mut world);
     settles(&world);
 }
 
@@ -500,7 +507,7 @@ fn a_paused_member_only_blocks_when_a_change_is_pending() {
     settles(&world);
     world.desired.links.push(wanted_link(1, None));
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::HostPaused));
+    assert_eq!(planned.report.state, State::Blocked(Cause::HostPaused));
 }
 
 #[test]
@@ -600,7 +607,7 @@ fn a_second_logging_section_only_blocks_logging_changes() {
     settles(&world);
     world.desired.logging.debug = Some(Debugging::On);
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::ConfigNotUnderstood));
+    assert_eq!(planned.report.state, State::Blocked(Cause::ConfigNotUnderstood));
     assert!(planned.report.sentence.contains("duplicate section `logging`"));
 }
 
@@ -632,7 +639,7 @@ fn a_full_restart_comes_last_and_waits_for_broken_links() {
     assert!(first.contains("later: [\"Restart corosync on all nodes at once"), "{first}");
     world.host(1).link_faults.insert((link(0), id(2)));
     let blocked = world.propose();
-    assert_eq!(blocked.report.state, State::Blocked(Blocker::LinkNotConnected));
+    assert_eq!(blocked.report.state, State::Blocked(Cause::LinkNotConnected));
     world.host(1).link_faults.clear();
     assert!(round(&mut world).contains("Outage"));
     settles(&world);

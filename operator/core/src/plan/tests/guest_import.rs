@@ -1,13 +1,12 @@
 //! A host that joins with its guests.
 
-use super::formation::new_hosts;
 use super::world::{World, host};
-use crate::change::feature::Feature;
 use crate::change::{Plan, Proposed};
-use crate::plan::{Blocker, State, forecast};
+use crate::plan::{State, later_changes};
 use crate::pve::guest_import::ImportState;
 use crate::pve::guest_import::storage::storages;
 use crate::pve::references::{Reference, ReferenceKind};
+use crate::reason::Cause;
 use crate::rollout::approval::{Need, need_of_stages};
 use crate::situation::observed::Claim;
 
@@ -28,7 +27,6 @@ fn bring(world: &mut World, number: u32, guests: &[u32], more: &str) {
 
 fn with_defaults(mut world: World, nodes: u32) -> World {
     for number in 1..=nodes {
-        world.host(number).fitness.features = Feature::ALL.iter().copied().collect();
         set_storages(&mut world, number, "");
     }
     world
@@ -50,7 +48,7 @@ fn planned(world: &World) -> Plan<Proposed> {
     next
 }
 
-fn blocked(world: &World, blocker: Blocker) -> String {
+fn blocked(world: &World, blocker: Cause) -> String {
     let report = world.propose().report;
     assert_eq!(report.state, State::Blocked(blocker), "{}", report.sentence);
     report.sentence
@@ -75,7 +73,7 @@ fn the_plan_lists_what_is_imported_and_needs_approval() {
 fn without_the_option_the_refusal_names_it() {
     let mut world = importing();
     world.host(3).import.is_requested = false;
-    assert!(blocked(&world, Blocker::GuestsOnJoiner).contains("`spec.importGuests: true`"));
+    assert!(blocked(&world, Cause::GuestsOnJoiner).contains("`spec.importGuests: true`"));
 }
 
 #[test]
@@ -87,21 +85,11 @@ fn all_conflicts_are_refused_by_name() {
     let name = "osd.0".to_owned();
     world.host(3).references = [Reference { kind, name, names_others: false }].into();
     assert_eq!(
-        blocked(&world, Blocker::ImportConflict),
+        blocked(&world, Cause::ImportConflict),
         "n3 cannot join with its guests: n2 has the same guest IDs: 101; storage tank is defined \
          differently in the cluster; it runs the Ceph services osd.0; next step: run `kubectl \
          pvecm merge-check HOST CLUSTER` for IDs that are free on both sides"
     );
-}
-
-#[test]
-fn an_older_agent_on_any_host_stops_the_join() {
-    for old in 1..=3 {
-        let mut world = importing();
-        world.host(old).fitness.features.remove(&Feature::GuestImport);
-        world.host(old).import.storages.clear();
-        assert!(blocked(&world, Blocker::AgentTooOld).contains("GuestImport"));
-    }
 }
 
 #[test]
@@ -125,16 +113,16 @@ fn a_listed_node_that_has_not_started_is_unlisted_and_keeps_its_guests() {
 
 #[test]
 fn a_new_cluster_starts_only_if_the_guests_of_all_its_hosts_fit_together() {
-    let mut world = with_defaults(new_hosts(3), 3);
+    let mut world = with_defaults(World::new(3), 3);
     bring(&mut world, 2, &[100], TANK);
     bring(&mut world, 3, &[101], TANK);
     let first = planned(&world);
     assert_eq!(first.summary, "Create the cluster prod on n1");
-    let later = forecast(&world.desired, &world.observed, &first.stages);
+    let later = later_changes(world.situation(), &first.stages);
     assert_eq!((later.changes.len(), later.blocked), (2, None));
 
     bring(&mut world, 3, &[100], "dir: tank\n\tpath /tank\n");
-    let message = blocked(&world, Blocker::ImportConflict);
+    let message = blocked(&world, Cause::ImportConflict);
     assert!(message.contains("n2 has the same guest IDs: 100; storage tank"), "{message}");
 }
 
@@ -142,9 +130,9 @@ fn a_new_cluster_starts_only_if_the_guests_of_all_its_hosts_fit_together() {
 fn an_unfinished_import_stops_no_change_but_the_cluster_is_not_settled() {
     let mut world = World::running(3, &[0]);
     world.host(3).import.state = ImportState::Pending;
-    blocked(&world, Blocker::ImportPending);
+    blocked(&world, Cause::ImportPending);
     world.host(3).import.state = ImportState::Failed("why".to_owned());
-    assert_eq!(blocked(&world, Blocker::ImportFailed), "n3 failed to import its guests: why");
+    assert_eq!(blocked(&world, Cause::ImportFailed), "n3 failed to import its guests: why");
     world.node(1).votes = Some(2);
     planned(&world);
 }

@@ -4,8 +4,8 @@ use super::world::{World, host, wanted_link};
 use crate::change::{Action, Plan, Proposed, Risk, Stage};
 use crate::kinds::common::plan::baseline::{StartingState, establish};
 use crate::kinds::ha;
-use crate::plan::Blocker;
 use crate::pve::ha::HaState;
+use crate::reason::Cause;
 use crate::reason::Obstacle;
 use crate::situation::desired::HighAvailability;
 
@@ -100,6 +100,6 @@ fn reports_a_host_that_cannot_disarm_with_the_required_version() {
     let mut world = active(HighAvailability::Disarm);
     world.host(3).can_disarm = false;
     let obstacle = with_ha_stages(&world, [Risk::Live, Risk::NodeRestart]).unwrap_err();
-    assert_eq!(obstacle.cause, Blocker::HaCannotDisarm.into());
+    assert_eq!(obstacle.cause, Cause::HaCannotDisarm);
     assert!(obstacle.message.contains("n3") && obstacle.message.contains("5.1.3"));
 }

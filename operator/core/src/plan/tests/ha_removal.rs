@@ -4,8 +4,8 @@ use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host};
 use crate::change::{Action, Plan, Proposed, Stage};
 use crate::guard::Refusal;
-use crate::plan::Blocker;
 use crate::pve::ha::{DisarmObstacle, HaState};
+use crate::reason::Cause;
 use crate::situation::desired::HighAvailability;
 
 /// Activates HA on every host, with `highAvailability: Disarm`.
@@ -65,20 +65,20 @@ fn a_leaving_node_disarms_and_only_the_remaining_nodes_arm_again() {
 fn a_blocked_removal_names_a_remedy_that_the_installed_version_supports() {
     let mut world = with_ha(shrinking(3));
     world.desired.rollout.high_availability = HighAvailability::RequireIdle;
-    let message = blocks(&world, Blocker::HaNotIdle);
+    let message = blocks(&world, Cause::HaNotIdle);
     assert!(message.contains("`spec.rollout.highAvailability: Disarm`"), "{message}");
     world.host(2).can_disarm = false;
-    let message = blocks(&world, Blocker::HaNotIdle);
+    let message = blocks(&world, Cause::HaNotIdle);
     assert!(message.contains("stop pve-ha-lrm") && !message.contains("Disarm"), "{message}");
     world.desired.rollout.high_availability = HighAvailability::Disarm;
-    assert!(blocks(&world, Blocker::HaCannotDisarm).contains("stop pve-ha-lrm"));
+    assert!(blocks(&world, Cause::HaCannotDisarm).contains("stop pve-ha-lrm"));
 }
 
 #[test]
 fn a_dissolution_does_not_disarm_because_no_node_would_remain_to_arm() {
     let mut world = with_ha(World::running(2, &[0]));
     world.desired.dissolves = true;
-    let message = blocks(&world, Blocker::HaNotIdle);
+    let message = blocks(&world, Cause::HaNotIdle);
     assert!(message.contains("stop pve-ha-lrm") && !message.contains("Disarm"), "{message}");
 }
 
@@ -92,11 +92,11 @@ fn disarming_that_cannot_finish_is_refused_by_the_planner_and_by_the_guards() {
         let mut world = with_ha(shrinking(3));
         let approved_earlier = proven(&world);
         world.host(2).fitness.disarm_obstacle = Some(obstacle);
-        let message = blocks(&world, Blocker::HaCannotDisarm);
+        let message = blocks(&world, Cause::HaCannotDisarm);
         assert!(message.contains(cause), "{message}");
         let refusal = world.prove(approved_earlier).unwrap_err();
         assert_eq!(refusal, Refusal::HaCannotDisarm { host: host(2), obstacle });
-        assert!(refusal.may_pass());
+        assert!(refusal.cause().is_temporary());
     }
 }
 
@@ -152,5 +152,5 @@ fn a_stopped_lrm_does_not_block_a_live_change_that_precedes_a_disarming_one() {
     world.desired.key_generation = 1;
     round(&mut world);
     assert_eq!(world.text().totem.token_millis, Some(5_000));
-    blocks(&world, Blocker::HaCannotDisarm);
+    blocks(&world, Cause::HaCannotDisarm);
 }

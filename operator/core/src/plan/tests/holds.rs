@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::world::World;
-use crate::plan::Blocker;
 use crate::reason::{Cause, Means, Obstacle, Reason, is_hold};
 use crate::rollout::{Effect, ManagedCluster, NextStep};
 
@@ -24,9 +23,9 @@ fn a_maintenance_holds_back_a_change_under_its_own_reason() {
 }
 
 #[test]
-fn a_postponed_step_names_its_cause_and_keeps_the_released_blocker() {
+fn a_postponed_step_names_its_cause() {
     let delay = Duration::from_secs(2);
     let step = NextStep::postponed(Obstacle::new(Cause::StatusFromBackup, "n1 is late"), delay);
     assert_eq!((step.reason().reason, step.requeue), ("StatusFromBackup", Some(delay)));
-    assert_eq!(step.status.reason(), Blocker::HostNotConnected.into());
+    assert_eq!(step.status.reason(), Reason::Cause(Cause::StatusFromBackup));
 }

@@ -3,10 +3,9 @@
 use std::net::IpAddr;
 
 use super::world::{World, host, id, link};
-use crate::change::feature::Feature;
 use crate::change::{Action, HostEdit, Plan, Proposed, Risk, Stage};
 use crate::guard::{Refusal, prove};
-use crate::health::{Code, HostHealth, Scope, find_problems};
+use crate::health::{Code, Scope, find_problems};
 use crate::net::host_files::Settings;
 use crate::plan::{later_changes, propose};
 use crate::pve::ha::HaState;
@@ -32,21 +31,19 @@ impl Case {
     /// Three nodes whose names resolve to link 0.
     fn new() -> Self {
         let mut world = World::running(3, &[0]);
-        let mut setup = HostSetup::default();
         for number in 1..=3 {
             let address = format!("10.0.0.{number}");
             world.host(number).cards =
                 [("vmbr0".to_owned(), [format!("{address}/24").parse().unwrap()].into())].into();
-            world.host(number).fitness.features.insert(Feature::HostEdits);
             world.host(number).fitness.name_addresses = Some([ip(&address)].into());
             let settings = Settings {
                 name_address: Some(ip(&address)),
                 gateways: vec![ip("10.0.0.254")],
                 ..Settings::default()
             };
-            setup.settings.insert(host(number), settings);
+            world.host(number).settings = Some(settings);
         }
-        Self { world, setup }
+        Self { world, setup: HostSetup::default() }
     }
 
     pub(crate) fn moving() -> Self {
@@ -79,7 +76,7 @@ impl Case {
         case
     }
 
-    /// What stops addresses on this interface. n1 and n2 report theirs, and n3 has an older agent.
+    /// What stops addresses on this interface. n1 and n2 report theirs, and n3 does not.
     pub(super) fn obstacle_on_interface(name: &str) -> Option<Obstacle> {
         let mut case = Self::raising_the_mtu();
         let network = &mut case.setup.networks[0];
@@ -87,9 +84,9 @@ impl Case {
         name.clone_into(&mut network.interface);
         let interfaces = [("eno1", Some("vmbr0".to_owned())), ("eno2", None), ("vmbr0", None)];
         let interfaces = interfaces.map(|(name, master)| (name.to_owned(), master)).into();
-        let reported = HostHealth { interfaces, ..HostHealth::default() };
-        let health = &[1, 2].map(|number| (host(number), reported.clone())).into();
-        propose(Situation { health, ..case.situation() }).obstacle
+        case.world.host(1).health.interfaces = interfaces;
+        case.world.host(2).health = case.world.host(1).health.clone();
+        propose(case.situation()).obstacle
     }
 
     /// corosync.conf has the new name, and the host has the old one.
@@ -136,7 +133,7 @@ impl Case {
 
     /// Every change until the spec is reached, or else why there is none.
     pub(crate) fn changes(&self) -> Result<Vec<Plan<Proposed>>, String> {
-        let planned = propose(self.situation()).planned;
+        let planned = propose(self.situation());
         let first = planned.plan.ok_or(planned.report.sentence)?;
         assert_eq!(prove(first.clone(), self.situation()).map(drop), Ok(()));
         let later = later_changes(self.situation(), &first.stages);
@@ -197,10 +194,7 @@ fn a_move_that_cannot_end_does_not_begin() {
         "n1 is to give up 10.0.0.1, which is used by link 0",
     );
     refused(|it| it.setup.management.gateway = None, "set `spec.management.gateway`");
-    refused(
-        |it| _ = it.setup.settings.remove(&host(2)),
-        "run `pvecm-agent host-edits allow` on n2",
-    );
+    refused(|it| it.world.host(2).settings = None, "run `pvecm-agent host-edits allow` on n2");
     refused(
         |it| _ = it.setup.management.addresses.insert(host(3), ip("10.6.0.1")),
         "both have the address 10.6.0.1",
@@ -231,7 +225,7 @@ fn the_guard_keeps_an_address_that_corosync_uses() {
         let Action::EditHost(action) = action else { unreachable!() };
         action.edit = HostEdit::RemoveAddresses { addresses: vec![ip("10.0.0.1")] };
     }
-    let refusal = prove(plan, case.situation()).map(drop).map_err(|veto| veto.refusal);
+    let refusal = prove(plan, case.situation()).map(drop);
     assert_eq!(refusal, Err(Refusal::ActionMisplaced { stage: 1, host: host(1) }));
 }
 
@@ -247,7 +241,7 @@ fn a_rename_continues_from_every_state_in_between() {
         if has_new_name {
             "b1".clone_into(&mut case.world.host(3).hostname);
             assert_eq!(case.changes().unwrap_err(), "prod matches the spec on n1, n2, b1");
-            case.setup.settings.get_mut(&host(3)).unwrap().is_renaming = true;
+            case.world.host(3).settings.as_mut().unwrap().is_renaming = true;
         }
         assert_eq!(stages(&case), [2]);
     }
@@ -278,7 +272,7 @@ fn the_guard_refuses_a_new_name_that_hides_its_risk() {
     let case = Case::renaming();
     let mut plan = case.changes().unwrap().remove(0);
     plan.stages[1].risk = Risk::Live;
-    let refusal = prove(plan, case.situation()).map(drop).map_err(|veto| veto.refusal);
+    let refusal = prove(plan, case.situation()).map(drop);
     assert_eq!(refusal, Err(Refusal::RiskHidden { stage: 2 }));
 }
 
@@ -296,7 +290,7 @@ fn a_peer_gets_a_missed_name_and_keeps_an_alias() {
     let peer_knows = |names: &[&str], address| {
         let mut case = Case::half_renamed().with_ha_guest_on_n3();
         "b1".clone_into(&mut case.world.host(3).hostname);
-        case.setup.settings.get_mut(&host(1)).unwrap().known_names =
+        case.world.host(1).settings.as_mut().unwrap().known_names =
             names.iter().map(|&name| (name.to_owned(), ip(address))).collect();
         case
     };
@@ -324,7 +318,7 @@ fn a_host_with_its_new_name_is_only_told_to_finish() {
     assert_eq!(Case::renaming().advice(Code::NodeRenamed), [""; 0]);
     let mut case = Case::half_renamed();
     "b1".clone_into(&mut case.world.host(3).hostname);
-    case.setup.settings.get_mut(&host(3)).unwrap().is_renaming = true;
+    case.world.host(3).settings.as_mut().unwrap().is_renaming = true;
     assert_eq!(case.advice(Code::NodeRenamed), ["finish it with `kubectl pvecm retry prod`"]);
     assert_eq!(case.advice(Code::LeftoverDirectory), [""; 0]);
 }
@@ -370,7 +364,7 @@ fn a_refused_move_carries_its_cure() {
         [Field::of_cluster("links[0].network").set("10.6.0.0/24")]
     );
     assert_eq!(
-        cures_after(|case| _ = case.setup.settings.remove(&host(2))),
+        cures_after(|case| case.world.host(2).settings = None),
         [Cure::run_on([&host(2)], "pvecm-agent host-edits allow")]
     );
 }

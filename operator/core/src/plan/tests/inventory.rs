@@ -4,9 +4,10 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::{Plan, Proposed, Risk, Tombstone};
 use crate::guard::Refusal;
-use crate::plan::{Blocker, State};
+use crate::plan::State;
 use crate::pve::inventory::InventoryState;
 use crate::pve::node_settings::{NodeSetting, SettingKind};
+use crate::reason::Cause;
 use crate::rollout::approval::{Interruption, Need, need_of_stages};
 use crate::situation::desired::MaxRisk;
 
@@ -43,7 +44,7 @@ pub(super) fn removed_manually() -> World {
 /// The planner is blocked, and the guards refuse a plan that was made while the guests were known.
 fn assert_blocked(world: &World, earlier: Plan<Proposed>, number: u32) {
     let report = world.propose().report;
-    assert_eq!(report.state, State::Blocked(Blocker::GuestsUnknown), "{}", report.sentence);
+    assert_eq!(report.state, State::Blocked(Cause::GuestsUnknown), "{}", report.sentence);
     assert!(report.sentence.contains(&format!("n{number}")), "{}", report.sentence);
     let verdict = world.prove(earlier);
     let is_host =
@@ -129,7 +130,7 @@ fn sdn_settings_mappings_and_cron_jobs_block_a_removal_before_its_first_stage() 
         let setting = NodeSetting { kind, name: "7".to_owned() };
         world.host(4).node_settings.insert(setting.clone());
         let report = world.propose().report;
-        assert_eq!(report.state, State::Blocked(Blocker::StillReferenced), "{kind:?}");
+        assert_eq!(report.state, State::Blocked(Cause::StillReferenced), "{kind:?}");
         assert!(report.sentence.contains(&setting.to_string()), "{}", report.sentence);
         let verdict = world.prove(earlier);
         assert_eq!(verdict, Err(Refusal::LeavesReferenced { stage: 1, host: host(4) }));
@@ -145,5 +146,5 @@ fn a_node_that_separates_keeps_the_mappings_of_its_guests_but_cannot_stay_an_exi
     world.prove(proposed(&world)).unwrap();
     world.host(4).node_settings.insert(setting(SettingKind::SdnExitNode));
     let report = world.propose().report;
-    assert_eq!(report.state, State::Blocked(Blocker::StillReferenced));
+    assert_eq!(report.state, State::Blocked(Cause::StillReferenced));
 }

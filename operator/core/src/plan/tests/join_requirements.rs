@@ -3,9 +3,10 @@
 
 use super::goldens::{blocks, proven};
 use super::world::{World, link, moved, wanted_link};
+use crate::plan::State;
 use crate::plan::adopt::adopt;
-use crate::plan::{Blocker, State};
 use crate::pve::datacenter::{DatacenterView, Traffic, TransferType, TransferWish};
+use crate::reason::Cause;
 use crate::situation::join_requirements::root_login_refusal;
 
 /// A cluster of n1 and n2 that n3 is to join.
@@ -33,7 +34,7 @@ fn a_host_that_refuses_roots_key_neither_joins_nor_forms_a_cluster() {
     for (mut world, number) in [(joining(), 3), (World::new(3), 3), (World::new(3), 1)] {
         proven(&world);
         world.host(number).fitness.root_login_refusal = root_login_refusal("permitrootlogin no\n");
-        let message = blocks(&world, Blocker::RootLoginRefused);
+        let message = blocks(&world, Cause::RootLoginRefused);
         assert!(message.starts_with(&format!("on n{number}, sshd refuses")), "{message}");
         assert!(message.contains("`PermitRootLogin no`"), "{message}");
     }
@@ -47,7 +48,7 @@ fn a_host_whose_name_resolves_to_a_foreign_address_neither_joins_nor_forms_a_clu
         proven(&world);
         for addresses in [&["192.0.2.7"][..], &[&own, "192.0.2.7"]] {
             resolves(&mut world, number, addresses);
-            let message = blocks(&world, Blocker::NameNotResolved);
+            let message = blocks(&world, Cause::NameNotResolved);
             let start = format!("the name n{number} resolves to 192.0.2.7 on n{number}");
             assert!(message.starts_with(&start), "{message}");
         }
@@ -67,7 +68,7 @@ fn the_guards_refuse_a_joiner_that_changed_after_the_join_was_planned() {
         let join = proven(&world);
         spoil(&mut world);
         let refusal = world.prove(join).unwrap_err();
-        assert_eq!(refusal.reason(), "ViewNotSound", "{refusal}");
+        assert_eq!(refusal.cause().reason(), "ViewNotSound", "{refusal}");
     }
 }
 
@@ -124,7 +125,7 @@ fn replication_is_refused_while_a_member_does_not_know_the_key() {
     for (version, datacenter) in [("8.1.2", ""), ("9.0.0", ""), ("8.1.2", "replication: secure\n")]
     {
         let world = wanting(version, datacenter, secure);
-        let message = blocks(&world, Blocker::ReplicationNotSupported);
+        let message = blocks(&world, Cause::ReplicationNotSupported);
         assert!(message.contains("pve-cluster 9.0.1"), "{message}");
         assert!(message.contains(&format!("n2 has {version}")), "{message}");
     }
@@ -140,7 +141,7 @@ fn replication_is_refused_while_a_member_does_not_know_the_key() {
 fn import_leaves_out_a_replication_line_that_a_member_ignores() {
     let imported = |version: &str| {
         let mut world = with_version(version, "replication: secure\n");
-        world.desired = adopt(&world.observed.hosts).desired.unwrap();
+        world.desired = adopt(&world.observed.hosts, None).desired.unwrap();
         assert_eq!(state(&world), State::Settled);
         world.desired.datacenter.contains_key(&Traffic::Replication)
     };

@@ -1,27 +1,22 @@
 //! Databases that meet: the review before a merge, and the restore after one (ADR 29).
 
-use std::collections::BTreeMap;
-
 use super::repairs::symptoms;
 use super::rescue::{adding, cut};
 use super::restore::cluster;
-use super::world::{World, host};
-use crate::change::feature::Feature;
+use super::world::{Reports, World, host};
 use crate::guard::prove;
 use crate::health::{Code, HostHealth, Problem, Subject};
-use crate::ids::HostName;
 use crate::plan::{Symptoms, propose};
 use crate::pve::history::IdleDatabase;
 use crate::pve::history::loss::{Conflict, LostWrite, Removal, Writing};
 use crate::pve::history::paths::Item;
 use crate::situation::Situation;
 
-pub(crate) type Reports = BTreeMap<HostName, HostHealth>;
-
 /// The summary of the next plan, which the guards must accept, or else why there is none.
 fn next(world: &World, health: &Reports, symptoms: Option<&Symptoms>) -> Result<String, String> {
-    let situation = Situation { health, symptoms, ..world.situation() };
-    let planned = propose(situation).planned;
+    let world = world.reporting(health);
+    let situation = Situation { symptoms, ..world.situation() };
+    let planned = propose(situation);
     let plan = planned.plan.ok_or(planned.report.sentence)?;
     assert_eq!(prove(plan.clone(), situation).map(drop), Ok(()));
     Ok(plan.summary)
@@ -84,9 +79,13 @@ fn the_history_with_the_latest_version_restores_a_guest() {
         "From the history of n3, restore guest 100"
     );
 
-    let with = |health| Situation { health, symptoms: Some(&chosen), ..world.situation() };
-    let early = propose(with(&first)).planned.plan.unwrap();
-    assert!(prove(early, with(&both)).is_err(), "n3 has reported after the plan was made");
+    let symptoms = Some(&chosen);
+    let [before, after] = [&first, &both].map(|reports| world.reporting(reports));
+    let early = propose(Situation { symptoms, ..before.situation() }).plan.unwrap();
+    assert!(
+        prove(early, Situation { symptoms, ..after.situation() }).is_err(),
+        "n3 has reported after the plan was made"
+    );
 
     let given_up = Symptoms { keep_current: ["new".to_owned()].into(), ..Symptoms::default() };
     assert!(next(&world, &both, Some(&given_up)).unwrap().starts_with("From the history of n1"));
@@ -129,7 +128,6 @@ fn status_files_that_would_outweigh_a_guest_stop_a_rescue_also_without_repairs()
 #[test]
 fn the_replacement_of_a_database_says_what_the_other_copy_lacks() {
     let mut world = World::running(2, &[0]);
-    world.observed.hosts.values_mut().for_each(|view| view.fitness.features.extend(Feature::ALL));
     (world.host(1).pmxcfs_file, world.host(1).pmxcfs_writable) = (None, false);
     let summary = |health: Reports| {
         next(&world, &health, Some(&symptoms(Code::DatabaseDamaged, &["n1"]))).unwrap()
@@ -188,10 +186,11 @@ fn an_earlier_configuration_needs_both_the_offer_and_the_request() {
         next(&world, &offered, Some(&asked)).unwrap(),
         "Restore the configuration of guest 100 from the history of n2"
     );
-    let with = |health, chosen| Situation { health, symptoms: Some(chosen), ..world.situation() };
-    let plan = propose(with(&offered, &asked)).planned.plan.unwrap();
-    for situation in [with(&offered, &unasked), with(&withdrawn, &asked)] {
-        assert_eq!(propose(situation).planned.plan, None);
+    let [offering, withdrawing] = [&offered, &withdrawn].map(|reports| world.reporting(reports));
+    let plan = propose(Situation { symptoms: Some(&asked), ..offering.situation() }).plan.unwrap();
+    for (world, chosen) in [(&offering, &unasked), (&withdrawing, &asked)] {
+        let situation = Situation { symptoms: Some(chosen), ..world.situation() };
+        assert_eq!(propose(situation).plan, None);
         assert!(prove(plan.clone(), situation).is_err());
     }
 }

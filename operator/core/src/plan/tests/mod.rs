@@ -21,6 +21,7 @@ mod join_requirements;
 pub(crate) mod lost_writes;
 mod obsolete_keys;
 mod properties;
+mod protocol_level;
 pub(crate) mod qdevice;
 pub(crate) mod qdevice_settings;
 pub(crate) mod quorum_options;

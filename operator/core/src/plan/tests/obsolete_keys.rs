@@ -3,7 +3,7 @@
 use super::goldens::{blocks, proven, round, settles};
 use super::world::World;
 use crate::change::Risk;
-use crate::plan::Blocker;
+use crate::reason::Cause;
 
 #[test]
 fn removes_the_keys_of_corosync_2_only_on_request() {
@@ -33,5 +33,5 @@ fn a_section_without_addresses_blocks_only_if_there_are_keys_to_remove() {
     world.rewrite(|text| text.replace("  ip_version", unused));
     settles(&world);
     world.rewrite(|text| text.replace("totem {\n", "totem {\n  rrp_mode: none\n"));
-    assert!(blocks(&world, Blocker::ConfigNotUnderstood).contains("obsoleteKeys"));
+    assert!(blocks(&world, Cause::ConfigNotUnderstood).contains("obsoleteKeys"));
 }

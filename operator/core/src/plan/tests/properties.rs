@@ -10,7 +10,8 @@ use crate::conf::{
     Cipher, Compression, Crypto, Hash, LinkOptions, TotemOptions, token_growth_millis,
 };
 use crate::guard::Refusal;
-use crate::plan::{Blocker, State};
+use crate::plan::State;
+use crate::reason::Cause;
 use crate::situation::observed::Claim;
 
 /// Random settings of a link: a priority, a port, and whether it moves to another network.
@@ -152,7 +153,7 @@ proptest! {
                     world.apply(&proven?);
                 }
                 State::Settled => return matches_spec(&world),
-                State::Blocked(Blocker::NoVotes) => return Ok(()),
+                State::Blocked(Cause::NoVotes) => return Ok(()),
                 State::Blocked(_) => return Err(TestCaseError::fail(planned.report.sentence)),
                 State::Waiting | State::Reported => return Err(TestCaseError::fail("not paused")),
             }
@@ -183,7 +184,7 @@ proptest! {
                     }
                 }
                 (State::Settled, _) => return matches_spec(&world),
-                (State::Blocked(Blocker::NoVotes), _) => return Ok(()),
+                (State::Blocked(Cause::NoVotes), _) => return Ok(()),
                 (_, _) => return Err(TestCaseError::fail(planned.report.sentence)),
             }
         }

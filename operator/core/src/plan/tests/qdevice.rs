@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::goldens::{blocks, proven, round, settles};
 use super::world::{World, host, id};
-use crate::change::feature::Feature;
 use crate::change::{Action, Course, Plan, Proposed, Stage};
 use crate::conf::{Config, Document, LinkMode, edit};
 use crate::ids::Digest;
-use crate::plan::{Blocker, is_managed, propose, wishes};
+use crate::plan::{is_managed, propose, wishes};
 use crate::reason::Cause;
+use crate::situation::join_requirements::Feature;
 use crate::situation::qdevice::{
     AlgorithmWish, Authority, CertificateView, DesiredDevice, DeviceView, DeviceWish, SecretView,
     StagedCertificateView, Voter, WitnessView,
@@ -273,7 +273,7 @@ fn an_external_qnetd_uses_the_certificate_from_a_secret() {
     settles(&world);
     assert_eq!(world.voting_hosts(), ["n1", "n2"], "the QDevice is back after the restarts");
     world.wanted().generation = 1;
-    assert!(blocks(&world, Blocker::SecretUnusable).contains("no Secret qnetd"));
+    assert!(blocks(&world, Cause::SecretUnusable).contains("no Secret qnetd"));
     world.observed.secret = Some(SecretView::Usable(authority("the QNetd's own")));
     let wanted = [
         "Import the certificate for the QNetd at 10.9.0.77 from the Secret qnetd on n1, n2",
@@ -293,7 +293,7 @@ fn an_external_qnetd_uses_the_certificate_from_a_secret() {
 fn a_leftover_temporary_vote_is_removed_for_the_qdevice() {
     let mut world = of_two().voting(AlgorithmWish::Auto);
     world.install(&[(1, 2), (2, 1)], &[0]);
-    blocks(&world, Blocker::DeviceUnfit);
+    blocks(&world, Cause::DeviceUnfit);
     world.observed.lent = [(id(1), 1)].into();
     let output = round(&mut world);
     assert!(output.contains("Remove a vote from n1 (2 -> 1)"), "{output}");
@@ -327,25 +327,12 @@ fn the_qdevice_moves_to_an_external_qnetd_and_back() {
 fn an_unread_secret_or_a_missing_public_key_blocks() {
     let mut world = of_two().witnessed(AlgorithmWish::Auto).lent();
     world.host(2).sealing_key = None;
-    assert!(blocks(&world, Blocker::SealingKeyMissing).contains("n2"));
+    assert!(blocks(&world, Cause::SealingKeyMissing).contains("n2"));
     world.observed.secret = None;
-    assert!(blocks(&world, Blocker::SecretUnusable).contains("has not been read yet"));
+    assert!(blocks(&world, Cause::SecretUnusable).contains("has not been read yet"));
     let lms = World::running(3, &[0]).witnessed(AlgorithmWish::Lms).lent();
     let remarks = lms.propose().report.waiting_for;
     assert!(remarks.iter().any(|remark| remark.contains("with lms the QNetd at 10.9.0.77 has 2")));
-}
-
-#[test]
-fn old_agents_only_block_changes_that_they_do_not_support() {
-    let mut world = of_two().witnessed(AlgorithmWish::Auto).lent();
-    for (number, version) in [(1, "0.0.1"), (2, "0.1.0")] {
-        world.host(number).fitness.agent_version = Some(version.to_owned());
-    }
-    let output = blocks(&world, Blocker::AgentTooOld);
-    assert!(output.contains("requires the agent feature CertificateImport"), "{output}");
-    assert!(output.ends_with("pvecm-agent on n1 (0.0.1)"), "{output}");
-    // A managed witness needs no action that an older agent lacks.
-    proven(&world.witnessed(AlgorithmWish::Auto));
 }
 
 #[test]
@@ -392,27 +379,27 @@ fn an_odd_node_count_disables_the_qdevice_and_keeps_its_certificates() {
 #[test]
 fn a_missing_package_is_named_before_the_first_change() {
     let mut pair = of_two().witnessed(AlgorithmWish::Auto);
-    pair.host(2).fitness.features.insert(Feature::PackageCheck);
-    assert!(blocks(&pair, Blocker::DeviceUnfit).contains("is not installed on n2; run `apt"));
+    pair.host(2).fitness.features.remove(&Feature::Qdevice);
+    assert!(blocks(&pair, Cause::QdeviceNotInstalled).contains("is not installed on n2; run `apt"));
 
     // The QDevice would only follow the join.
     let mut growing = World::new(4);
     growing.install(&[(1, 1), (2, 1), (3, 1)], &[0]);
     let mut growing = growing.witnessed(AlgorithmWish::Auto);
-    growing.host(4).fitness.features.insert(Feature::PackageCheck);
-    let message = blocks(&growing, Blocker::DeviceUnfit);
+    growing.host(4).fitness.features.remove(&Feature::Qdevice);
+    let message = blocks(&growing, Cause::QdeviceNotInstalled);
     assert!(message.contains("on n4;") && message.contains("no change starts"), "{message}");
 }
 
 #[test]
 fn unsuitable_node_counts_and_votes_are_refused() {
     let odd = World::running(3, &[0]).witnessed(AlgorithmWish::FfSplit);
-    assert!(blocks(&odd, Blocker::DeviceUnfit).contains("the spec names 3"));
+    assert!(blocks(&odd, Cause::DeviceUnfit).contains("the spec names 3"));
     let mut votes = of_two().witnessed(AlgorithmWish::Auto);
     votes.install(&[(1, 2), (2, 1)], &[0]);
-    assert!(blocks(&votes, Blocker::DeviceUnfit).contains("n1 has 2 votes"));
+    assert!(blocks(&votes, Cause::DeviceUnfit).contains("n1 has 2 votes"));
     votes.desired.nodes[0].votes = Some(2);
-    assert!(blocks(&votes, Blocker::DeviceUnfit).contains("the spec gives n1 2 votes"));
+    assert!(blocks(&votes, Cause::DeviceUnfit).contains("the spec gives n1 2 votes"));
 }
 
 #[test]
@@ -424,30 +411,30 @@ fn a_witness_that_cannot_vote_is_named() {
         let message = blocks(&world, blocker);
         assert!(message.contains(expected), "{message}");
     };
-    refused(|w| w.observed.witness = None, Blocker::HostMissing, "no PveHost w1");
-    refused(|w| w.witness().is_witness = false, Blocker::NotAWitness, "not have the role");
-    refused(|w| w.witness().connected = false, Blocker::HostNotConnected, "is not connected");
-    refused(|w| w.witness().paused = true, Blocker::HostPaused, "is paused");
-    refused(|w| w.witness().serves = false, Blocker::WitnessNotReady, "does not run");
-    refused(|w| w.witness().authority = None, Blocker::WitnessNotReady, "does not run");
-    refused(|w| w.witness().addresses.clear(), Blocker::AddressMissing, "no address");
+    refused(|w| w.observed.witness = None, Cause::HostMissing, "no PveHost w1");
+    refused(|w| w.witness().is_witness = false, Cause::NotAWitness, "not have the role");
+    refused(|w| w.witness().connected = false, Cause::HostNotConnected, "is not connected");
+    refused(|w| w.witness().paused = true, Cause::HostPaused, "is paused");
+    refused(|w| w.witness().serves = false, Cause::WitnessNotReady, "does not run");
+    refused(|w| w.witness().authority = None, Cause::WitnessNotReady, "does not run");
+    refused(|w| w.witness().addresses.clear(), Cause::AddressMissing, "no address");
     let second = |w: &mut World| w.witness().addresses.push("10.9.1.9".parse().unwrap());
-    refused(second, Blocker::AddressAmbiguous, "10.9.0.9, 10.9.1.9");
+    refused(second, Cause::AddressAmbiguous, "10.9.0.9, 10.9.1.9");
     let elsewhere = |w: &mut World| {
         let address = Some("10.9.2.9".parse().unwrap());
         w.wanted().voter = Voter::Managed { witness: "w1".parse().unwrap(), address };
     };
-    refused(elsewhere, Blocker::AddressNotOnHost, "not have the address 10.9.2.9");
+    refused(elsewhere, Cause::AddressNotOnHost, "not have the address 10.9.2.9");
     let taken = |w: &mut World| {
         let name = w.desired.name.clone();
         w.witness().names.insert(name, "the PveCluster other".to_owned());
     };
-    refused(taken, Blocker::DeviceNameTaken, "which is the PveCluster other");
+    refused(taken, Cause::DeviceNameTaken, "which is the PveCluster other");
     let in_capitals = |w: &mut World| {
         let name = w.desired.name.as_str().to_uppercase().parse().unwrap();
         w.witness().names.insert(name, "the PveCluster PROD".to_owned());
     };
-    refused(in_capitals, Blocker::DeviceNameTaken, "which is the PveCluster PROD");
+    refused(in_capitals, Cause::DeviceNameTaken, "which is the PveCluster PROD");
 }
 
 #[test]
@@ -458,7 +445,7 @@ fn a_node_joins_while_the_witness_is_unreachable() {
     world.witness().connected = false;
     round(&mut world);
     assert_eq!((world.text().nodes.len(), world.voting_hosts().len()), (4, 0));
-    blocks(&world, Blocker::HostNotConnected);
+    blocks(&world, Cause::HostNotConnected);
     world.witness().connected = true;
     round(&mut world);
     settles(&world);
@@ -488,7 +475,7 @@ fn a_qdevice_that_quorum_depends_on_is_not_removed_for_other_changes() {
     world.desired.nodes.truncate(1);
     world.host(2).stop();
     world.host(2).connected = true;
-    let message = blocks(&world, Blocker::NotQuorate);
+    let message = blocks(&world, Cause::QuorumNeedsQdevice);
     assert_eq!(propose(world.situation()).obstacle.unwrap().cause, Cause::QuorumNeedsQdevice);
     assert!(message.contains("only have quorum with the vote of the QDevice"), "{message}");
 }
@@ -496,10 +483,10 @@ fn a_qdevice_that_quorum_depends_on_is_not_removed_for_other_changes() {
 #[test]
 fn an_lms_qdevice_is_not_removed_if_two_partitions_could_be_quorate() {
     let mut world = widowed(4, &[4], AlgorithmWish::Lms);
-    let message = blocks(&world, Blocker::NotQuorate);
+    let message = blocks(&world, Cause::QuorumNeedsQdevice);
     assert!(message.contains("one node with those votes and the others"), "{message}");
     world.wanted().algorithm = AlgorithmWish::FfSplit;
-    blocks(&world, Blocker::NotQuorate);
+    blocks(&world, Cause::QuorumNeedsQdevice);
 }
 
 #[test]
@@ -538,7 +525,7 @@ fn the_qdevice_is_removed_with_the_first_dead_node_and_restored_after_the_last()
 fn all_dead_nodes_are_checked_before_the_qdevice_is_removed() {
     let mut world = widowed(4, &[3, 4], AlgorithmWish::FfSplit);
     world.host(4).guests = [100].into();
-    let message = blocks(&world, Blocker::StillReferenced);
+    let message = blocks(&world, Cause::StillReferenced);
     assert!(message.contains("n4 cannot leave"), "{message}");
 }
 
@@ -559,7 +546,7 @@ fn the_qdevice_is_not_restored_while_a_dead_node_is_listed() {
 
 #[test]
 fn the_last_survivor_of_three_cannot_remove_the_qdevice() {
-    let message = blocks(&widowed(3, &[2, 3], AlgorithmWish::Lms), Blocker::NotQuorate);
+    let message = blocks(&widowed(3, &[2, 3], AlgorithmWish::Lms), Cause::QuorumNeedsQdevice);
     assert!(message.contains("they would have 1 of 2 votes"), "{message}");
 }
 
@@ -572,7 +559,7 @@ fn an_unmanaged_qdevice_is_kept_and_blocks_membership_changes() {
     assert_eq!(proven(&world).stages.len(), 2);
     world.desired.totem.token_millis = None;
     world.desired.nodes.truncate(1);
-    let message = blocks(&world, Blocker::QuorumOptionsNotSupported);
+    let message = blocks(&world, Cause::QuorumOptionsNotSupported);
     let setting = "`spec.quorum.device: {type: External, address: \"10.9.0.9\", algorithm: \
                    Auto, certificatesSecretRef: {name: qnetd-prod}}`";
     assert!(message.contains(setting), "{message}");
@@ -615,7 +602,7 @@ fn a_node_that_was_deleted_while_it_was_off_does_not_keep_the_qdevice() {
     for is_connected in [true, false] {
         let mut world = after_delnode();
         world.host(4).connected = is_connected;
-        let message = blocks(&world, Blocker::HostNotConnected);
+        let message = blocks(&world, Cause::HostNotConnected);
         assert!(message.contains("n4 is off and was deleted from the nodelist"), "{message}");
         world.desired.nodes.pop();
         assert!(proven(&world).summary.starts_with("Remove the QDevice"));

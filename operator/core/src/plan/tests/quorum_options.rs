@@ -6,7 +6,7 @@ use super::transport::to_knet;
 use super::world::World;
 use crate::change::{Plan, Proposed, Risk};
 use crate::conf::{IpVersion, LinkMode, WAIT_FOR_ALL};
-use crate::plan::Blocker;
+use crate::reason::Cause;
 use crate::situation::qdevice::AlgorithmWish;
 
 const OPTIONS: [&str; 6] = [
@@ -82,7 +82,7 @@ fn the_options_go_before_a_qdevice_is_suspended_for_a_join() {
 fn a_listed_node_starts_only_if_the_others_have_quorum_without_the_options() {
     removes_in(0, World::running(3, &[0]).with_options("expected_votes: 2").unstarted(3));
     let pair = World::running(2, &[0]).with_options("two_node: 1").unstarted(2);
-    let message = blocks(&pair, Blocker::QuorumOptionsNotSupported);
+    let message = blocks(&pair, Cause::QuorumOptionsNotSupported);
     assert!(message.contains("only 1 of 2 votes; run `pvecm delnode`"), "{message}");
 }
 
@@ -90,7 +90,7 @@ fn a_listed_node_starts_only_if_the_others_have_quorum_without_the_options() {
 #[test]
 fn refuses_a_rollback_to_too_many_expected_votes() {
     let world = growing().with_options("expected_votes: 9");
-    let message = blocks(&world, Blocker::QuorumOptionsNotSupported);
+    let message = blocks(&world, Cause::QuorumOptionsNotSupported);
     assert!(message.contains("a rollback would lose quorum"), "{message}");
 }
 
@@ -99,7 +99,7 @@ fn the_options_stay_if_no_voter_arrives_and_a_refusal_names_all_of_them() {
     let mut world = World::running(2, &[0]).with_options("two_node: 1\nwait_for_all: 0");
     settles(&world);
     world.node(1).votes = Some(2);
-    let message = blocks(&world, Blocker::QuorumOptionsNotSupported);
+    let message = blocks(&world, Cause::QuorumOptionsNotSupported);
     assert!(message.contains("`two_node`, `wait_for_all`"), "{message}");
 }
 
@@ -119,7 +119,7 @@ fn no_write_loses_quorum_briefly_while_a_daemon_would_then_wait_for_dead_nodes()
     let mut world = widowed(4, &[3, 4], AlgorithmWish::Auto);
     let plan = proven(&world);
     world.host(1).started_with.insert(WAIT_FOR_ALL.to_owned(), "1".to_owned());
-    assert!(blocks(&world, Blocker::NotQuorate).contains("`wait_for_all`"));
+    assert!(blocks(&world, Cause::QuorumNeedsQdevice).contains("`wait_for_all`"));
     assert!(world.prove(plan).is_err());
 }
 
@@ -150,8 +150,8 @@ fn a_removal_or_a_restart_removes_two_node_first_and_says_so() {
 /// No reload can be verified on udpu, and a running corosync keeps `wait_for_all`.
 #[test]
 fn two_node_blocks_a_restart_on_udpu_or_beside_wait_for_all() {
-    blocks(&to_knet(2).with_options("two_node: 1"), Blocker::QuorumOptionsNotSupported);
+    blocks(&to_knet(2).with_options("two_node: 1"), Cause::QuorumOptionsNotSupported);
     let mut world = World::running(2, &[0]).with_options("two_node: 1\nwait_for_all: 1");
     world.desired.totem.link_mode = Some(LinkMode::Active);
-    assert!(blocks(&world, Blocker::QuorumOptionsNotSupported).contains("`wait_for_all`"));
+    assert!(blocks(&world, Cause::QuorumOptionsNotSupported).contains("`wait_for_all`"));
 }

@@ -4,17 +4,18 @@ use super::goldens::{proven, round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, Course, Risk};
 use crate::conf::TRANSPORT;
-use crate::plan::{Blocker, Planned, State};
+use crate::plan::{Proposal, State};
 use crate::pve::ha::HaState;
+use crate::reason::Cause;
 use crate::situation::observed::Absence;
 use crate::situation::qdevice::AlgorithmWish;
 
-fn planned(world: &World) -> Planned {
+fn planned(world: &World) -> Proposal {
     world.propose()
 }
 
-fn blocker(world: &World) -> (Blocker, String) {
-    let Planned { report, .. } = planned(world);
+fn blocker(world: &World) -> (Cause, String) {
+    let Proposal { report, .. } = planned(world);
     match report.state {
         State::Blocked(blocker) => (blocker, report.sentence),
         other => panic!("{other:?}: {}", report.sentence),
@@ -116,7 +117,7 @@ fn no_recovery_is_planned_if_the_survivors_have_enough_votes() {
     for number in 1..4 {
         world.host(number).quorate = false;
     }
-    assert_eq!(blocker(&world).0, Blocker::NotQuorate);
+    assert_eq!(blocker(&world).0, Cause::NotQuorate);
 }
 
 #[test]
@@ -139,14 +140,14 @@ fn no_recovery_is_planned_for_a_quorate_partition_or_a_stopped_leaving_node() {
 fn a_missing_node_that_is_not_declared_dead_blocks_the_recovery() {
     let mut world = World::running(5, &[0]).without(&[2, 4, 5]);
     world.host(2).absence = None;
-    assert_eq!(blocker(&world).0, Blocker::HostNotConnected);
+    assert_eq!(blocker(&world).0, Cause::HostNotConnected);
     let mut world = World::running(5, &[0]).without(&[2, 4, 5]);
     world.host(3).members = [id(3)].into();
     world.host(3).ring = Some("3.d".to_owned());
     world.host(1).members = [id(1)].into();
     world.host(1).ring = Some("1.d".to_owned());
     let (found, message) = blocker(&world);
-    assert_eq!(found, Blocker::NotQuorate);
+    assert_eq!(found, Cause::NotQuorate);
     assert!(message.contains("n1 (node 1) sees the nodes 1,"), "{message}");
 }
 
@@ -160,7 +161,7 @@ fn a_reachable_dead_node_blocks_the_recovery() {
     for spoil in spoils {
         let mut world = lost();
         spoil(&mut world);
-        assert_eq!(blocker(&world).0, Blocker::DeadIsSeen);
+        assert_eq!(blocker(&world).0, Cause::DeadIsSeen);
     }
 }
 
@@ -179,14 +180,14 @@ fn guests_of_dead_nodes_do_not_block_the_recovery_and_are_kept() {
 fn a_recovery_needs_knet() {
     let mut world = lost();
     world.host(1).started_with.insert(TRANSPORT.to_owned(), "udpu".to_owned());
-    assert_eq!(blocker(&world).0, Blocker::OldTransport);
+    assert_eq!(blocker(&world).0, Cause::OldTransport);
 }
 
 #[test]
 fn survivors_without_a_vote_cannot_recover() {
     let mut world = World::new(3);
     world.install(&[(1, 0), (2, 1), (3, 1)], &[0]);
-    assert_eq!(blocker(&world.without(&[2, 3])).0, Blocker::NoVotes);
+    assert_eq!(blocker(&world.without(&[2, 3])).0, Cause::NoVotes);
 }
 
 /// A cluster with a QDevice in which these nodes are dead and the witness is off.
@@ -229,7 +230,7 @@ fn two_of_four_recover_and_restore_the_qdevice_when_the_witness_returns() {
             world.host(number).link_faults.clear();
         }
         round(&mut world);
-        assert_eq!(blocker(&world).0, Blocker::HostNotConnected, "w1 is waited for");
+        assert_eq!(blocker(&world).0, Cause::HostNotConnected, "w1 is waited for");
         (world.witness().connected, world.witness().absence) = (true, None);
         round(&mut world);
         settles(&world);
@@ -252,7 +253,7 @@ fn an_unreachable_witness_blocks_the_recovery_until_it_is_declared_away() {
     let mut world = bereft(2, &[2], AlgorithmWish::Auto);
     world.witness().absence = None;
     let (found, message) = blocker(&world);
-    assert_eq!(found, Blocker::HostNotConnected);
+    assert_eq!(found, Cause::HostNotConnected);
     assert!(message.contains("kubectl pvecm host away w1"), "{message}");
     // An unmanaged QDevice cannot be checked.
     world.desired.device = None;
@@ -266,7 +267,7 @@ fn a_reachable_witness_blocks_the_recovery_if_its_vote_would_suffice() {
     let mut world = bereft(2, &[2], AlgorithmWish::Auto);
     world.witness().connected = true;
     let (found, message) = blocker(&world);
-    assert_eq!(found, Blocker::NotQuorate);
+    assert_eq!(found, Cause::NotQuorate);
     assert!(message.contains("only lack the vote of w1, which is reachable"), "{message}");
     let mut world = bereft(4, &[2, 3, 4], AlgorithmWish::FfSplit);
     world.witness().connected = true;
@@ -282,7 +283,7 @@ fn a_reachable_witness_does_not_block_the_recovery_if_no_survivor_asks_for_its_v
     (world.host(1).device.enabled, world.host(1).device.alive) = (false, false);
     assert_eq!(proven(&world).risk(), Risk::Recovery);
     world.witness().voters.insert("10.0.0.2".parse().unwrap());
-    assert_eq!(blocker(&world).0, Blocker::DeadIsSeen);
+    assert_eq!(blocker(&world).0, Cause::DeadIsSeen);
 }
 
 /// n2 was off while corosync-qdevice was started on the other nodes.
@@ -299,7 +300,7 @@ fn a_survivor_that_lacks_only_the_qdevice_daemon_gets_it_started() {
     assert_eq!(summaries, ["Start corosync-qdevice on n2 and wait for its votes"]);
     world.desired.device = None;
     let (found, message) = blocker(&world);
-    assert_eq!(found, Blocker::NotQuorate);
+    assert_eq!(found, Cause::QuorumNeedsQdevice);
     assert!(message.contains("run `systemctl enable --now corosync-qdevice`"), "{message}");
 }
 
@@ -310,7 +311,7 @@ fn a_dead_node_that_is_connected_to_the_witness_blocks_the_recovery() {
     world.witness().connected = true;
     world.witness().voters.insert("10.0.0.3".parse().unwrap());
     let (found, message) = blocker(&world);
-    assert_eq!(found, Blocker::DeadIsSeen);
+    assert_eq!(found, Cause::DeadIsSeen);
     assert!(
         message.contains("n3 is declared dead") && message.contains("connected to the witness")
     );
@@ -348,7 +349,7 @@ fn a_quorate_survivor_removes_the_dead_node_together_with_two_node() {
     world.host(2).stop();
     world.host(2).connected = true;
     world.desired.nodes.truncate(1);
-    assert_eq!(blocker(&world).0, Blocker::QuorumOptionsNotSupported);
+    assert_eq!(blocker(&world).0, Cause::QuorumOptionsNotSupported);
 }
 
 #[test]
@@ -366,7 +367,7 @@ fn other_quorum_options_need_a_manual_recovery() {
         let mut world = lost();
         world.rewrite(|text| text.replace("quorum {", &format!("quorum {{\n  {option}")));
         let (found, message) = blocker(&world);
-        assert_eq!(found, Blocker::QuorumOptionsNotSupported);
+        assert_eq!(found, Cause::QuorumOptionsNotSupported);
         assert!(message.contains("pvecm expected"), "{message}");
     }
 }
@@ -374,7 +375,7 @@ fn other_quorum_options_need_a_manual_recovery() {
 #[test]
 fn reports_that_all_members_are_dead() {
     let (found, output) = blocker(&World::running(2, &[0]).without(&[1, 2]));
-    assert_eq!(found, Blocker::NoVotes, "{output}");
+    assert_eq!(found, Cause::NoVotes, "{output}");
     assert!(output.contains("every member is declared dead"), "{output}");
 }
 
@@ -385,5 +386,5 @@ fn a_stopped_corosync_is_not_evidence_that_a_dead_node_runs() {
     survivor.running_version = None;
     survivor.members.clear();
     survivor.link_faults.clear();
-    assert_eq!(blocker(&world).0, Blocker::NotQuorate);
+    assert_eq!(blocker(&world).0, Cause::NotQuorate);
 }

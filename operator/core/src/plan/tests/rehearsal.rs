@@ -1,7 +1,5 @@
 //! What the hosts have found before a move or a rename (ADR 31).
 
-use std::collections::BTreeMap;
-
 use super::host_edits::{Case, ip};
 use super::world::host;
 use crate::health::HostHealth;
@@ -21,11 +19,10 @@ pub(super) fn proposal(
         let rehearsals = Some(Vec::from_iter(answer(number, clean.clone())));
         (host(number), HostHealth { rehearsals, ..HostHealth::default() })
     };
-    let health: BTreeMap<_, _> = (1..=3).map(health).collect();
-    let situation = Situation { health: &health, ..case.situation() };
+    let world = case.world.reporting(&(1..=3).map(health).collect());
+    let situation = Situation { observed: &world.observed, ..case.situation() };
     let proposal = propose(situation);
-    let later =
-        proposal.planned.plan.iter().flat_map(|it| later_changes(situation, &it.stages).changes);
+    let later = proposal.plan.iter().flat_map(|it| later_changes(situation, &it.stages).changes);
     let summaries = later.flat_map(|plan| plan.stages.clone()).map(|stage| stage.summary).collect();
     (proposal, summaries)
 }
@@ -37,7 +34,7 @@ fn used(place: &str) -> Use {
 #[test]
 fn nothing_starts_until_every_host_has_answered_the_present_question() {
     for case in [Case::moving(), Case::renaming()] {
-        assert!(proposal(&case, |_, clean| Some(clean)).0.planned.plan.is_some());
+        assert!(proposal(&case, |_, clean| Some(clean)).0.plan.is_some());
         let (waiting, _) = proposal(&case, |number, mut answer| {
             answer.intent.accepted.extend((number == 3).then(|| "/etc/motd".to_owned()));
             (number != 1).then_some(answer)
@@ -51,7 +48,8 @@ fn nothing_starts_until_every_host_has_answered_the_present_question() {
 #[test]
 fn the_obstacles_of_all_hosts_and_of_the_planner_are_listed_together() {
     let mut case = Case::moving();
-    case.setup.settings.retain(|name, _| *name == host(3));
+    case.world.host(1).settings = None;
+    case.world.host(2).settings = None;
     let (blocked, _) = proposal(&case, |number, mut answer| {
         answer.uses.insert(used("/etc/pve/ceph.conf:4"));
         answer.uses.extend((number != 2).then(|| used("/etc/exports:1")));
@@ -75,7 +73,7 @@ fn the_question_stays_the_same_during_a_move() {
     let mut case = Case::moving();
     let before = case.situation().intent().unwrap();
     case.world.host(1).addresses.insert("10.6.0.1/24".parse().unwrap());
-    let settings = case.setup.settings.get_mut(&host(1)).unwrap();
+    let settings = case.world.host(1).settings.as_mut().unwrap();
     (settings.name_address, settings.moving) =
         (Some(ip("10.6.0.1")), vec![ip("10.6.0.1"), ip("10.0.0.1")]);
     assert_eq!(case.situation().intent(), Some(before));
@@ -93,7 +91,7 @@ fn the_plan_says_who_loses_access() {
 fn armed_ha_is_an_obstacle_before_the_first_change_of_a_move() {
     let mut case = Case::moving();
     let obstacle = |case: &Case| {
-        let first = propose(case.situation()).planned.plan.unwrap();
+        let first = propose(case.situation()).plan.unwrap();
         later_obstacle(case.situation(), &first.stages)
     };
     assert_eq!(obstacle(&case), None);

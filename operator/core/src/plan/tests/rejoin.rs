@@ -5,16 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::goldens::{proven, settles};
 use super::restore::{ADDRESS, BRACE, bumped, cluster, edited, file, refusal};
 use super::world::{World, host, id};
-use crate::change::feature::Feature;
 use crate::change::{Action, Probe, Risk, Stage, Tombstone};
 use crate::conf::host_drift::HostDrift;
-use crate::guard::prove;
 use crate::health::{Code, HostHealth, Problem, Subject};
 use crate::ids::{ConfigVersion, Fingerprint, HostName};
-use crate::plan::{State, projection, propose};
+use crate::plan::{State, projection};
 use crate::reason::refusal::Refusal;
 use crate::rollout::approval::{Need, need_of_stages};
-use crate::situation::Situation;
 use crate::situation::desired::{Drift, MaxRisk};
 
 /// n3 runs alone, while n1 and n2 have quorum.
@@ -113,7 +110,7 @@ fn nothing_is_planned_unless_the_host_is_this_member_and_can_return() {
         |world| world.host(3).idle = Some("the boot check blocks corosync".to_owned()),
         |world| world.host(3).pmxcfs_writable = true,
         |world| world.host(3).addresses.clear(),
-        |world| world.host(3).fitness.features.clear(),
+        |world| world.host(3).fitness.protocol_level = 0,
         |world| world.desired.rollout.drift = Drift::Report,
         |world| (world.host(1).quorate, world.host(2).quorate) = (false, false),
         |world| edit_own_etc_pve(world, |text| text.replace("nodeid: 3", "nodeid: 9")),
@@ -138,9 +135,6 @@ fn a_member_that_alone_lists_its_new_address_gets_the_clusters_file() {
     let plan = proven(&renumbered(with_disk(ADDRESS)));
     assert!(plan.stages[0].rejoins() && plan.summary.starts_with("Give n3"), "{plan:?}");
 
-    let mut old_agent = renumbered(with_disk(ADDRESS));
-    old_agent.host(3).fitness.features.remove(&Feature::RenumberedRejoin);
-    assert!(is_blocked(&old_agent));
     let mut edited_for_all = renumbered(apart(edited(ADDRESS)));
     edited_for_all.host(3).running_version = Some(ConfigVersion(8));
     assert!(is_blocked(&edited_for_all));
@@ -188,7 +182,7 @@ fn a_member_that_is_only_cut_off_or_outdated_is_not_restarted() {
 fn the_guards_refuse_a_removed_node_a_quorate_member_and_another_recipient() {
     let world = with_other_key();
     let plan = proven(&world);
-    let reason = |alter| refusal(&world, &plan, alter).reason();
+    let reason = |alter| refusal(&world, &plan, alter).cause().reason();
     assert_eq!(reason(|world, _| world.host(1).tombstones.extend([tombstone()])), "ViewNotSound");
     assert_eq!(reason(|world, _| drop(world.desired.nodes.pop())), "ViewNotSound");
     assert_eq!(reason(|world, _| world.host(3).quorate = true), "ViewNotSound");
@@ -202,17 +196,13 @@ pub(super) fn finding_of_n3(code: Code) -> BTreeMap<HostName, HostHealth> {
     [(host(3), HostHealth { checks_itself: true, findings, ..HostHealth::default() })].into()
 }
 
-fn with_health<'a>(world: &'a World, health: &'a BTreeMap<HostName, HostHealth>) -> Situation<'a> {
-    Situation { health, ..Situation::new(&world.desired, &world.observed) }
-}
-
 #[test]
 fn corosync_is_not_restarted_while_an_earlier_precondition_fails() {
     let world = with_other_key();
     for (code, is_planned) in
         [(Code::SshStopped, true), (Code::RingNameMoved, false), (Code::DiskReadOnly, false)]
     {
-        let planned = propose(with_health(&world, &finding_of_n3(code))).planned;
+        let planned = world.reporting(&finding_of_n3(code)).propose();
         assert_eq!(planned.plan.is_some(), is_planned, "{code:?}");
     }
 }
@@ -242,12 +232,12 @@ fn a_raised_version_is_taken_back_before_the_member_that_it_has_locked_out_start
     let rejoin = (host(3), Action::RejoinCluster { generation: None });
     let all = [(host(1), Action::RefreshStaleConfig {}), (host(1), Action::Reload {}), rejoin];
     for expected in [&all[..], &all[2..]] {
-        let planned = propose(with_health(&world, &health)).planned;
+        let planned = world.reporting(&health).propose();
         let plan = planned.plan.expect(&planned.report.sentence);
         let actions = plan.stages.iter().flat_map(|stage| &stage.actions);
         let actions: Vec<_> = actions.map(|(host, own)| (host.clone(), own[0].clone())).collect();
         assert_eq!(actions, expected);
-        prove(plan, with_health(&world, &health)).unwrap();
+        world.reporting(&health).prove(plan).unwrap();
         let other = world.host(2).clone();
         let view = world.host(1);
         (view.running_version, view.disk_file) = (other.running_version, other.disk_file);
@@ -259,12 +249,12 @@ fn a_raised_version_is_taken_back_before_the_member_that_it_has_locked_out_start
 fn a_version_is_not_taken_back_with_another_edit_or_for_a_member_that_is_blocked() {
     let world = outrun_by_n1();
     let outrun = finding_of_n3(Code::CorosyncOutdated);
-    let plan = propose(with_health(&world, &outrun)).planned.plan.unwrap();
+    let plan = world.reporting(&outrun).propose().plan.unwrap();
     let mut edited = world.clone();
     edited.host(1).drift.push(drift_of("nodelist.node[n1].quorum_votes"));
     let held = finding_of_n3(Code::CorosyncHeld);
-    for situation in [with_health(&edited, &outrun), with_health(&world, &held)] {
-        assert_eq!(propose(situation).planned.plan, None);
-        prove(plan.clone(), situation).unwrap_err();
+    for world in [edited.reporting(&outrun), world.reporting(&held)] {
+        assert_eq!(world.propose().plan, None);
+        world.prove(plan.clone()).unwrap_err();
     }
 }

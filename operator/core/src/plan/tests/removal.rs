@@ -6,14 +6,12 @@ use super::world::{World, host, id};
 use crate::change::{Action, ConfText, Plan, Risk, Tombstone};
 use crate::conf::{Document, edit};
 use crate::guard::Refusal;
-use crate::health::HostHealth;
 use crate::ids::Digest;
-use crate::plan::{Blocker, State, propose};
+use crate::plan::State;
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
 use crate::reason::Cause;
-use crate::situation::Situation;
 use crate::situation::desired::Removal;
 use crate::situation::observed::{Absence, Claim, FileView};
 use crate::situation::removed_nodes::is_listed;
@@ -104,7 +102,7 @@ fn two_stopped_members_block_a_removal() {
         world.host(number).members = (1..4).map(id).collect();
     }
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
+    assert_eq!(planned.report.state, State::Blocked(Cause::NotQuorate));
     assert!(planned.report.sentence.contains("n4, n5"), "{}", planned.report.sentence);
 }
 
@@ -152,7 +150,7 @@ fn finishes_a_removal_after_all_other_changes() {
     with_guests.host(4).inventory_state = InventoryState::Read;
     with_guests.host(4).guests = [100].into();
     let planned = with_guests.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
+    assert_eq!(planned.report.state, State::Blocked(Cause::StillReferenced));
     let mut disconnected = world.clone();
     disconnected.host(4).connected = false;
     settles(&disconnected);
@@ -198,7 +196,7 @@ fn a_node_that_is_added_again_finishes_its_removal_before_it_joins() {
         modified.host(4).inventory_state = InventoryState::Read;
         spoil(&mut modified);
         let planned = modified.propose();
-        assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotEmpty));
+        assert_eq!(planned.report.state, State::Blocked(Cause::HostNotEmpty));
         let mut before = world.propose().plan.unwrap();
         // Without the record of the removal (tombstone), another safety check would refuse the
         // cleanup stage first.
@@ -261,7 +259,7 @@ fn a_stopped_node_is_not_removed_while_another_never_started() {
         world.host(number).members.remove(&id(5));
     }
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
+    assert_eq!(planned.report.state, State::Blocked(Cause::NotQuorate));
     let message = planned.report.sentence;
     assert!(message.contains("n4") && message.contains("n5"), "{message}");
 }
@@ -271,11 +269,11 @@ fn an_offline_member_blocks_a_removal() {
     let mut world = shrinking(4, 3);
     world.host(2).connected = false;
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotConnected));
+    assert_eq!(planned.report.state, State::Blocked(Cause::HostNotConnected));
     let mut world = shrinking(4, 3);
     world.host(2).running_version = None;
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
+    assert_eq!(planned.report.state, State::Blocked(Cause::NotQuorate));
 }
 
 #[test]
@@ -283,7 +281,7 @@ fn a_disconnected_member_is_not_removed() {
     let mut world = shrinking(4, 3);
     world.host(4).connected = false;
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::HostNotConnected));
+    assert_eq!(planned.report.state, State::Blocked(Cause::HostNotConnected));
     assert!(planned.report.sentence.contains("n4 is to leave"), "{}", planned.report.sentence);
 }
 
@@ -292,7 +290,7 @@ fn guests_block_a_removal_and_are_listed() {
     let mut world = shrinking(4, 3);
     world.host(4).guests = (100..125).collect();
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
+    assert_eq!(planned.report.state, State::Blocked(Cause::StillReferenced));
     let message = planned.report.sentence;
     assert!(message.contains("n4") && message.contains("100, 101"), "{message}");
     assert!(message.contains("119, 5 more"), "{message}");
@@ -309,13 +307,13 @@ fn references_block_a_removal_and_are_listed() {
         world.host(4).references = [reference("one"), reference("two")].into();
         world.host(4).guests = [100].into();
         let planned = world.propose();
-        assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
+        assert_eq!(planned.report.state, State::Blocked(Cause::StillReferenced));
         let message = planned.report.sentence;
         let output = format!("{} one, two", kind.plural());
         assert!(message.contains("guests 100; ") && message.contains(&output), "{message}");
         world.host(4).guests.clear();
         let planned = world.propose();
-        assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
+        assert_eq!(planned.report.state, State::Blocked(Cause::StillReferenced));
         world.host(4).references.clear();
         world.host(1).references = [reference("one")].into();
         assert_eq!(world.propose().report.state, State::Proposing);
@@ -341,7 +339,7 @@ fn an_active_watchdog_blocks_a_removal() {
     let mut world = shrinking(4, 3);
     world.host(2).ha = HaState::Active;
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::HaNotIdle));
+    assert_eq!(planned.report.state, State::Blocked(Cause::HaNotIdle));
 }
 
 #[test]
@@ -357,7 +355,7 @@ fn the_id_of_a_removed_node_is_never_reused() {
     world.desired.nodes.push(World::new(3).desired.nodes[2].clone());
     world.node(3).node_id = Some(id(3));
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::NodeIdTaken));
+    assert_eq!(planned.report.state, State::Blocked(Cause::NodeIdTaken));
 }
 
 #[test]
@@ -459,7 +457,7 @@ fn guests_and_exclusive_references_are_never_removed() {
         let mut world = referred_to();
         world.host(4).references.insert(reference(kind, "only", false));
         let planned = world.propose();
-        assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
+        assert_eq!(planned.report.state, State::Blocked(Cause::StillReferenced));
         let message = planned.report.sentence;
         assert!(message.contains(&format!("{} only;", kind.plural())), "{message}");
         assert!(!message.contains("fast"), "{message}");
@@ -467,7 +465,7 @@ fn guests_and_exclusive_references_are_never_removed() {
     let mut world = referred_to();
     world.host(4).guests = [100].into();
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
+    assert_eq!(planned.report.state, State::Blocked(Cause::StillReferenced));
 }
 
 /// n4 of four is no longer in the nodelist, and its file is damaged.
@@ -512,7 +510,7 @@ fn an_invalid_file_on_a_member_or_joiner_blocks() {
     spoil(&mut member, 4, half);
     for world in [expected, member] {
         let planned = world.propose();
-        assert_eq!(planned.report.state, State::Blocked(Blocker::ConfigNotUnderstood));
+        assert_eq!(planned.report.state, State::Blocked(Cause::ConfigNotUnderstood));
         assert!(planned.report.sentence.contains("n4"), "{}", planned.report.sentence);
     }
 }
@@ -536,18 +534,16 @@ fn an_invalid_file_as_the_only_trace_blocks_creation_and_dissolution() {
     for dissolves in [false, true] {
         world.desired.dissolves = dissolves;
         let planned = world.propose();
-        assert_eq!(planned.report.state, State::Blocked(Blocker::ConfigNotUnderstood));
+        assert_eq!(planned.report.state, State::Blocked(Cause::ConfigNotUnderstood));
     }
 }
 
 #[test]
 fn the_node_with_the_server_stays_even_if_another_would_leave_first() {
-    let world = shrinking(5, 3);
     let cause = |server| {
-        let health =
-            &[(host(server), HostHealth { runs_server: true, ..HostHealth::default() })].into();
-        let situation = Situation { health, ..Situation::new(&world.desired, &world.observed) };
-        propose(situation).obstacle.map(|obstacle| obstacle.cause)
+        let mut world = shrinking(5, 3);
+        world.host(server).health.runs_server = true;
+        world.propose().obstacle.map(|obstacle| obstacle.cause)
     };
     assert_eq!([cause(1), cause(4)], [None, Some(Cause::NodeRunsServer)]);
 }

@@ -7,7 +7,7 @@ use super::world::{World, host, link};
 use crate::change::ConfText;
 use crate::guard::prove;
 use crate::health::{Code, Problem, Subject};
-use crate::plan::{Blocker, Symptoms, propose};
+use crate::plan::{Symptoms, propose};
 use crate::pve::references::{Reference, ReferenceKind};
 use crate::reason::Cause;
 use crate::rollout::ManagedCluster;
@@ -28,20 +28,20 @@ pub(crate) fn symptoms(code: Code, nodes: &[&str]) -> Symptoms {
 /// The summary of the next plan, which the guards must accept, or else why there is none.
 fn next(world: &World, symptoms: &Symptoms) -> Result<String, String> {
     let situation = Situation { symptoms: Some(symptoms), ..world.situation() };
-    let planned = propose(situation).planned;
+    let planned = propose(situation);
     let plan = planned.plan.ok_or(planned.report.sentence)?;
     assert_eq!(prove(plan.clone(), situation).map(drop), Ok(()));
     Ok(plan.summary)
 }
 
-/// Asserts the reason of the conditions, and the blocker that a caller of the released API gets.
+/// Asserts the reason of the conditions.
 #[track_caller]
-fn assert_stalled(world: &World, symptoms: &Symptoms, cause: Cause, blocker: Blocker) {
+fn assert_stalled(world: &World, symptoms: &Symptoms, cause: Cause) {
     let mut state = ManagedCluster::for_preview(world.situation());
     state.symptoms = Some(symptoms.clone());
     let step = state.decide();
     assert_eq!(step.reason(), cause.page(), "{}", step.status);
-    assert_eq!(step.status.reason(), blocker.into());
+    assert_eq!(step.status.reason(), cause.into());
 }
 
 /// All nodes have moved to other addresses in the network of link 0.
@@ -105,9 +105,9 @@ fn no_rescue_or_reunion_is_planned_while_a_precondition_of_corosync_fails() {
         let is_planned = |code, link| {
             let mut health = finding_of_n3(code);
             health.get_mut(&host(3)).unwrap().findings[0].subject.link = link;
-            let situation =
-                Situation { symptoms: Some(&found), health: &health, ..world.situation() };
-            propose(situation).planned.plan.is_some()
+            let world = world.reporting(&health);
+            let situation = Situation { symptoms: Some(&found), ..world.situation() };
+            propose(situation).plan.is_some()
         };
         assert!(is_planned(Code::SshStopped, None));
         assert!(is_planned(Code::RingNameMoved, Some(link(0))), "that name resolves");
@@ -118,14 +118,15 @@ fn no_rescue_or_reunion_is_planned_while_a_precondition_of_corosync_fails() {
 
 #[test]
 fn partitions_that_have_both_changed_guests_are_not_merged() {
-    let mut found = symptoms(Code::AddressMissing, &["n1", "n2", "n3"]);
-    found.newest_guests =
-        [(host(1), [(100, 5), (101, 9)].into()), (host(2), [(100, 5)].into())].into();
-    assert!(next(&renumbered(), &found).is_ok());
-    found.newest_guests.insert(host(2), [(100, 7)].into());
-    let why = next(&renumbered(), &found).unwrap_err();
+    let found = symptoms(Code::AddressMissing, &["n1", "n2", "n3"]);
+    let mut world = renumbered();
+    world.host(1).health.newest_guests = Some([(100, 5), (101, 9)].into());
+    world.host(2).health.newest_guests = Some([(100, 5)].into());
+    assert!(next(&world, &found).is_ok());
+    world.host(2).health.newest_guests = Some([(100, 7)].into());
+    let why = next(&world, &found).unwrap_err();
     assert!(why.contains("n2 lacks the configuration of guest 101"), "{why}");
-    assert_stalled(&renumbered(), &found, Cause::MergeLosesGuests, Blocker::HostsDisagree);
+    assert_stalled(&world, &found, Cause::MergeLosesGuests);
 }
 
 #[test]
@@ -137,7 +138,7 @@ fn a_node_with_a_guest_under_ha_does_not_become_standalone_alone() {
     let name = "vm:100".to_owned();
     world.host(3).references.insert(Reference { kind, name, names_others: false });
     let found = symptoms(Code::NodeCutOff, &["n3"]);
-    assert_stalled(&world, &found, Cause::GuestWouldRunTwice, Blocker::StillReferenced);
+    assert_stalled(&world, &found, Cause::GuestWouldRunTwice);
 }
 
 #[test]
@@ -163,7 +164,7 @@ fn the_administrator_chooses_among_files_of_one_version() {
     let mut found = symptoms(Code::ConfigsDisagree, &["n2"]);
     world.host(2).disk_file = Some(other.clone());
     assert!(next(&world, &found).unwrap_err().contains("none is clearly right"));
-    assert_stalled(&world, &found, Cause::ConfigChoiceNeeded, Blocker::HostsDisagree);
+    assert_stalled(&world, &found, Cause::ConfigChoiceNeeded);
     found.chosen_config = Some(other.digest.to_string());
     assert!(next(&world, &found).unwrap().contains("on n2"));
 }
@@ -186,14 +187,12 @@ fn a_name_gets_no_successor_outside_the_network_that_the_others_still_use() {
 }
 
 #[test]
-fn only_an_authority_that_has_signed_itself_is_reissued_and_only_by_new_agents() {
+fn only_an_authority_that_has_signed_itself_is_reissued() {
     let of_component = |component: &str| {
         let problem = Problem::new(Code::AuthorityExpires, Subject::default().part(component), "");
         Symptoms { problems: vec![problem], ..Symptoms::default() }
     };
-    let mut world = cluster();
+    let world = cluster();
     assert!(next(&world, &of_component("pve-root-ca.pem")).unwrap().starts_with("Reissue"));
     assert!(next(&world, &of_component("CN=Company")).is_err());
-    world.host(3).fitness.features.remove(&crate::change::feature::Feature::AuthorityReissue);
-    assert!(next(&world, &of_component("pve-root-ca.pem")).is_err());
 }

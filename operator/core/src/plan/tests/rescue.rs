@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::goldens::{proven, settles};
 use super::restore::{cluster, file, refusal};
 use super::world::{World, host, id, link, read, wanted_link};
-use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Course, Probe, Risk, Stage};
 use crate::conf::edit::same_apart_from_version;
 use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, Fingerprint};
-use crate::plan::{Blocker, State, projection};
+use crate::plan::{State, projection};
+use crate::reason::Cause;
 use crate::rollout::approval::{Interruption, Need, need_of_stages};
 use crate::situation::observed::FileView;
 
@@ -80,9 +80,6 @@ fn a_link_is_added_without_the_ring_if_that_is_cut_or_lossy() {
 fn the_addition_is_an_ordinary_change_while_every_pair_has_a_link() {
     let mut redundant = World::running(3, &[0, 2]);
     redundant.desired.links.push(wanted_link(1, None));
-    for view in redundant.observed.hosts.values_mut() {
-        view.fitness.features.insert(Feature::RescueLink);
-    }
     redundant.host(2).lossy_links.insert((link(0), id(3)));
     for world in [adding(), redundant] {
         let plan = proven(&world);
@@ -94,7 +91,7 @@ fn the_addition_is_an_ordinary_change_while_every_pair_has_a_link() {
 fn a_host_that_has_just_lost_power_is_no_failed_link() {
     let mut world = adding().away(3);
     (world.host(3).connected, world.host(3).absence) = (true, None);
-    assert_eq!(state(&world), State::Blocked(Blocker::NotQuorate));
+    assert_eq!(state(&world), State::Blocked(Cause::NotQuorate));
 }
 
 #[test]
@@ -108,7 +105,7 @@ fn the_new_link_is_preferred_unless_the_spec_says_otherwise() {
     assert_eq!(priorities(&with(lossy(), Some(1), Some(5))), [Some(1), Some(5)]);
     assert_eq!(priorities(&with(cut(adding()), Some(20), Some(10))), [Some(20), Some(10)]);
     for (old, new) in [(Some(20), Some(10)), (None, Some(1)), (Some(255), None)] {
-        assert_eq!(state(&with(lossy(), old, new)), State::Blocked(Blocker::LossyLinkPreferred));
+        assert_eq!(state(&with(lossy(), old, new)), State::Blocked(Cause::LossyLinkPreferred));
     }
 }
 
@@ -120,16 +117,6 @@ fn a_link_that_replaces_the_failed_one_is_added_before_that_is_removed() {
     assert_eq!(read(&rescue.stages[1].config).links(), [link(0), link(1)].into());
     projection::apply(&mut world.observed, &rescue.stages);
     assert!(proven(&world).summary.starts_with("Remove link 0"));
-}
-
-#[test]
-fn an_older_agent_never_gets_a_rescue() {
-    let mut isolated = cut(adding());
-    let mut slow = lossy();
-    isolated.host(3).fitness.features.remove(&Feature::RescueLink);
-    slow.host(3).fitness.features.remove(&Feature::RescueLink);
-    assert_eq!(state(&isolated), State::Blocked(Blocker::AgentTooOld));
-    assert_eq!(proven(&slow).stages[0].course, Course::Write);
 }
 
 #[test]
@@ -220,7 +207,7 @@ fn the_guards_allow_only_a_verified_link_on_all_members_of_a_failing_ring() {
         (|world, _| (world.host(1).quorate, world.host(2).quorate) = (true, true), "ViewNotSound"),
     ];
     for (number, (alter, reason)) in cases.into_iter().enumerate() {
-        assert_eq!(refusal(&world, &plan, alter).reason(), reason, "case {number}");
+        assert_eq!(refusal(&world, &plan, alter).cause().reason(), reason, "case {number}");
     }
     let moved = refusal(&world, &plan, |_, stages| rewrite(stages, 8, "10.0.0.3", "10.0.0.4"));
     assert_eq!(moved, Refusal::RescueChangesMore { stage: 2 });

@@ -2,13 +2,13 @@
 
 use super::goldens::{proven, round, settles};
 use super::world::{World, host, link};
-use crate::change::feature::Feature;
 use crate::change::{Action, ConfText, Plan, Proposed, Stage};
 use crate::conf::Document;
 use crate::guard::Refusal;
 use crate::ids::{ConfigVersion, Digest, Fingerprint};
 use crate::plan::drift::{HostDrift, WHOLE_FILE};
-use crate::plan::{Blocker, State, projection};
+use crate::plan::{State, projection};
+use crate::reason::Cause;
 use crate::rollout::approval::{Need, need_of_stages};
 use crate::situation::desired::Drift;
 use crate::situation::observed::FileView;
@@ -26,13 +26,8 @@ pub(super) fn file(text: &str) -> FileView {
     FileView { version, digest, text: Some(text.to_owned()) }
 }
 
-/// Three nodes whose agents have all features.
 pub(crate) fn cluster() -> World {
-    let mut world = World::running(3, &[0]);
-    for view in world.observed.hosts.values_mut() {
-        view.fitness.features = Feature::ALL.iter().copied().collect();
-    }
-    world
+    World::running(3, &[0])
 }
 
 /// The cluster after an edit. pmxcfs copies the file to the disks unless its version is lower.
@@ -98,12 +93,10 @@ fn without_the_running_file_nothing_is_planned() {
 }
 
 #[test]
-fn one_report_is_enough_but_every_agent_needs_the_feature() {
+fn one_report_is_enough() {
     let mut world = edited(ADDRESS);
     world.host(2).running_file = None;
     proven(&world);
-    world.host(2).fitness.features.clear();
-    assert_eq!(state(&world), State::Blocked(Blocker::AgentTooOld));
 }
 
 #[test]
@@ -144,7 +137,7 @@ fn report_mode_only_reports() {
 fn a_file_that_one_member_has_loaded_is_not_replaced() {
     let mut world = edited(|text| Some(bumped(text)));
     (world.host(2).running_file, world.host(2).running_version) = (None, Some(ConfigVersion(8)));
-    assert_eq!(state(&world), State::Blocked(Blocker::HostsDisagree));
+    assert_eq!(state(&world), State::Blocked(Cause::HostsDisagree));
 }
 
 #[test]
@@ -152,7 +145,7 @@ fn waits_for_a_missing_member_unless_it_is_declared_away() {
     let mut world = edited(ADDRESS);
     world.host(3).connected = false;
     let report = world.propose().report;
-    assert_eq!(report.state, State::Blocked(Blocker::HostNotConnected));
+    assert_eq!(report.state, State::Blocked(Cause::HostNotConnected));
     assert!(report.sentence.contains("corosync refused"), "{}", report.sentence);
     assert!(!proven(&edited(ADDRESS).away(3)).concerns(&host(3)));
 }
@@ -217,7 +210,7 @@ fn the_common_guards_refuse_a_restore_that_costs_a_forced_quorum() {
 fn the_guards_allow_nothing_but_a_higher_version_on_all_members() {
     let world = edited(ADDRESS);
     let plan = proven(&world);
-    let reason = |alter| refusal(&world, &plan, alter).reason();
+    let reason = |alter| refusal(&world, &plan, alter).cause().reason();
     assert_eq!(reason(|_, stages| rewrite(stages, 9, "10.0.0.3", "10.0.0.4")), "OtherText");
     assert_eq!(reason(|_, stages| rewrite(stages, 8, "n: 9", "n: 8")), "VersionNotAbove");
     assert_eq!(reason(|_, stages| stages.swap(0, 1)), "WrongGroup");

@@ -6,9 +6,10 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id};
 use crate::change::{Action, Plan, Risk, Stage};
 use crate::guard::Refusal;
-use crate::plan::{Blocker, State};
+use crate::plan::State;
 use crate::pve::inventory::InventoryState;
 use crate::pve::references::{Reference, ReferenceKind};
+use crate::reason::Cause;
 use crate::rollout::approval::need;
 use crate::situation::observed::Claim;
 
@@ -51,12 +52,12 @@ fn a_shared_storage_blocks_until_the_administrator_accepts_it() {
     let mut world = separating();
     world.host(4).may_share = names(&["san", "gone since"]);
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
+    assert_eq!(planned.report.state, State::Blocked(Cause::StorageShared));
     let message = planned.report.sentence;
     assert!(message.contains("n4") && message.contains(": backup; "), "{message}");
     world.host(4).lives_alone = false;
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::StillReferenced));
+    assert_eq!(planned.report.state, State::Blocked(Cause::StillReferenced));
     world.host(4).guests.clear();
     assert_eq!(world.propose().report.state, State::Proposing);
 }
@@ -70,11 +71,8 @@ fn all_references_but_an_exclusive_storage_block_a_separation() {
             world.host(4).references = [reference(kind, others)].into();
             let state = world.propose().report.state;
             let goes_along = kind == ReferenceKind::Storage && !others;
-            let expected = if goes_along {
-                State::Proposing
-            } else {
-                State::Blocked(Blocker::StillReferenced)
-            };
+            let expected =
+                if goes_along { State::Proposing } else { State::Blocked(Cause::StillReferenced) };
             assert_eq!(state, expected, "{kind:?} {others}");
         }
     }
@@ -126,7 +124,7 @@ fn a_failed_separation_is_retried() {
     world.host(4).inventory_state = InventoryState::Read;
     world.host(4).shared_storages = names(&["backup", "new", "san"]);
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
+    assert_eq!(planned.report.state, State::Blocked(Cause::StorageShared));
     world.host(4).shared_storages = names(&["san"]);
     let output = round(&mut world);
     assert!(output.contains("from the database of n4"), "{output}");
@@ -150,7 +148,7 @@ fn files_of_an_earlier_node_with_the_same_name_are_archived_before_a_join() {
     round(&mut world);
     world.desired.nodes.push(World::new(4).desired.nodes[3].clone());
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::GuestsOnJoiner));
+    assert_eq!(planned.report.state, State::Blocked(Cause::GuestsOnJoiner));
     world.host(4).guests.clear();
     let output = round(&mut world);
     let cleanup = output.find("Archive the files of n4 in /etc/pve on n1").unwrap();
@@ -175,7 +173,7 @@ fn a_dissolution_needs_shared_storages_to_be_accepted() {
     let mut world = dissolving();
     world.host(3).shared_storages = names(&["san"]);
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
+    assert_eq!(planned.report.state, State::Blocked(Cause::StorageShared));
     world.host(3).may_share = names(&["san"]);
     let output = round(&mut world);
     assert!(output.contains("(shared storages: san)"), "{output}");
@@ -229,12 +227,12 @@ fn shared_storage_or_a_stopped_last_member_blocks_a_dissolution() {
     let mut world = dissolving();
     world.host(3).shared_storages = names(&["san"]);
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::StorageShared));
+    assert_eq!(planned.report.state, State::Blocked(Cause::StorageShared));
     let mut world = World::running(1, &[0]);
     world.desired.dissolves = true;
     world.host(1).stop();
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::NotQuorate));
+    assert_eq!(planned.report.state, State::Blocked(Cause::NotQuorate));
 }
 
 #[test]
@@ -242,7 +240,7 @@ fn an_unclaimed_host_blocks_a_dissolution() {
     let mut world = dissolving();
     world.host(3).claim = Claim::Free;
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::MemberNotManaged));
+    assert_eq!(planned.report.state, State::Blocked(Cause::MemberNotManaged));
 }
 
 #[test]

@@ -4,7 +4,8 @@ use super::goldens::{round, settles};
 use super::world::{World, host, id, link, wanted_link};
 use crate::conf::{Cipher, Config, Hash, IP_VERSION, IpVersion, TRANSPORT, Transport};
 use crate::ids::Digest;
-use crate::plan::{Blocker, State, wishes};
+use crate::plan::{State, wishes};
+use crate::reason::Cause;
 
 /// A cluster on udpu with keys left over from corosync 2, and a matching spec.
 pub(crate) fn on_udpu(nodes: u32) -> World {
@@ -46,7 +47,7 @@ pub(crate) fn to_udpu() -> World {
 #[track_caller]
 fn refused(world: &World) -> String {
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::OldTransport), "{planned:?}");
+    assert_eq!(planned.report.state, State::Blocked(Cause::OldTransport), "{planned:?}");
     planned.report.sentence
 }
 
@@ -179,7 +180,7 @@ fn the_switch_to_encrypted_knet_waits_for_all_authkeys() {
     let mut world = to_knet(3);
     world.host(2).authkey = None;
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::AuthkeyUnknown));
+    assert_eq!(planned.report.state, State::Blocked(Cause::AuthkeyUnknown));
     (world.desired.totem.cipher, world.desired.totem.hash) = (None, None);
     assert!(round(&mut world).contains("Outage"), "no key is needed without encryption");
 }
@@ -259,7 +260,7 @@ fn a_broken_link_blocks_the_switch() {
     let mut world = to_knet(3);
     world.host(1).link_faults.insert((link(0), id(2)));
     let planned = world.propose();
-    assert_eq!(planned.report.state, State::Blocked(Blocker::LinkNotConnected));
+    assert_eq!(planned.report.state, State::Blocked(Cause::LinkNotConnected));
 }
 
 #[test]

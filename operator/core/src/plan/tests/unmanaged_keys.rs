@@ -87,7 +87,7 @@ const EDITS: &[(bool, Edit)] = &[
 
 /// Checks a plan and all that follow it. Returns the kinds of their stages, and the dropped keys.
 fn check_changes(situation: Situation<'_>) -> (BTreeSet<Kind>, usize) {
-    let planned = propose(situation).planned;
+    let planned = propose(situation);
     let first = planned.plan.expect(&planned.report.sentence);
     assert_eq!(prove(first.clone(), situation).map(drop), Ok(()), "{}", first.summary);
     let later = later_changes(situation, &first.stages);

@@ -8,9 +8,10 @@ use crate::conf::{
     Config, Formation, LinkOptions, LoggingOptions, NodeEntry, TotemOptions, form, values_at_start,
 };
 use crate::guard::{Refusal, prove};
+use crate::health::HostHealth;
 use crate::ids::{ConfigVersion, Fingerprint, HostName, LinkNumber, NodeId};
 use crate::plan::tests::qdevice::device_votes;
-use crate::plan::{Planned, propose};
+use crate::plan::{Proposal, propose};
 use crate::pve::datacenter::{DatacenterView, Traffic};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
@@ -22,6 +23,8 @@ use crate::situation::desired::{
 use crate::situation::join_requirements::Fitness;
 use crate::situation::observed::{Absence, Claim, FileView, HostView, KeyView, ObservedCluster};
 use crate::situation::qdevice::DeviceView;
+
+pub(crate) type Reports = BTreeMap<HostName, HostHealth>;
 
 /// A spec and the reports of its hosts.
 #[derive(Debug, Clone)]
@@ -51,14 +54,23 @@ impl World {
         Situation::new(&self.desired, &self.observed)
     }
 
+    /// This world, with these results of the hosts' own checks.
+    pub fn reporting(&self, reports: &Reports) -> Self {
+        let mut world = self.clone();
+        for (host, health) in reports {
+            world.observed.hosts.get_mut(host).unwrap().health = health.clone();
+        }
+        world
+    }
+
     /// Runs the planner on this world.
-    pub fn propose(&self) -> Planned {
-        propose(self.situation()).planned
+    pub fn propose(&self) -> Proposal {
+        propose(self.situation())
     }
 
     /// Runs the guards on a plan for this world.
     pub fn prove(&self, plan: Plan<Proposed>) -> Result<Plan<Proven>, Refusal> {
-        prove(plan, self.situation()).map_err(|veto| veto.refusal)
+        prove(plan, self.situation())
     }
 
     /// A spec of nodes n1, n2 ... with one link, and as many hosts without any cluster.
@@ -132,6 +144,7 @@ impl World {
         let links = self.text().links();
         self.observed.hosts.insert(host(number), empty_host(number));
         for view in self.observed.hosts.values_mut().filter(|view| view.pmxcfs_file.is_some()) {
+            view.node_directories.never_joined.insert(format!("n{number}").parse().unwrap());
             view.members.remove(&id(number));
             view.ring = Some("1.9".to_owned());
             view.link_faults.extend(links.iter().map(|link| (*link, id(number))));
@@ -209,7 +222,8 @@ impl World {
         // Rolling back a recovery loses quorum again.
         let back = stage.back.as_ref().filter(|_| stage.risk != Risk::Recovery);
         for text in [Some(&stage.config), back].into_iter().flatten() {
-            if !up.is_empty() {
+            // The first host of a new cluster has quorum only once the others have started.
+            if !up.is_empty() && !forms {
                 self.stays_quorate(text, &up);
             }
         }
@@ -240,6 +254,18 @@ impl World {
         }
         self.stays_quorate(&stage.config, &up);
         self.activate(&stage.config, &up);
+        self.report_never_joined(&stage.config);
+    }
+
+    /// The members see that a listed node has no directory yet.
+    fn report_never_joined(&mut self, conf: &ConfText) {
+        let waiting = self.observed.hosts.values().filter(|view| view.is_empty());
+        let waiting: BTreeSet<_> = waiting.map(|view| view.hostname.clone()).collect();
+        let listed = read(conf).nodes.into_iter().map(|node| node.name);
+        let listed: BTreeSet<_> = listed.filter(|name| waiting.contains(name.as_str())).collect();
+        for view in self.observed.hosts.values_mut().filter(|view| view.quorate) {
+            view.node_directories.never_joined.clone_from(&listed);
+        }
     }
 
     /// Every member derives the same file. Its other lines do not matter here.
@@ -502,6 +528,9 @@ fn empty_host(number: u32) -> HostView {
         lives_alone: false,
         may_share: BTreeSet::new(),
         import: crate::pve::guest_import::ImportView::default(),
+        health: HostHealth::default(),
+        catalog: None,
+        settings: None,
         pmxcfs_file: None,
         disk_file: None,
         datacenter: Some(DatacenterView::of(b"")),
@@ -522,7 +551,7 @@ fn empty_host(number: u32) -> HostView {
         can_disarm: false,
         tombstones: BTreeSet::new(),
         applied: None,
-        fitness: Fitness::default(),
+        fitness: Fitness::assumed(),
     }
 }
 

@@ -7,7 +7,7 @@ use crate::protocol::message::Phase;
 use crate::protocol::outcome::{Learned, learn};
 use crate::protocol::setup::WhichConfig;
 use crate::protocol::vote::{Cast, Local, Role, Vote};
-use crate::reason::compat::NOT_PREPARED;
+use crate::reason::phrases::NOT_PREPARED;
 
 impl Machine {
     /// Takes steps until the phase is stable. This terminates because phases only advance.

@@ -81,7 +81,6 @@ pub struct Machine {
 impl Machine {
     /// Starts an attempt at a stage, or resumes it from the record in the agent's state file
     /// (ledger). Run the returned effects first.
-    #[must_use]
     pub fn new(setup: Setup, now_ms: u64) -> (Self, Vec<Effect>) {
         let mut machine = Self::at_record(setup, now_ms);
         machine.resume();
@@ -91,7 +90,6 @@ impl Machine {
     }
 
     /// Like [`Self::new`], for the stage in which all hosts of a new cluster start.
-    #[must_use]
     pub fn forming(setup: Setup, now_ms: u64) -> (Self, Vec<Effect>) {
         let formation = Some(Formation::default());
         let mut machine = Self { formation, ..Self::at_record(setup, now_ms) };
@@ -143,7 +141,6 @@ impl Machine {
 
     /// Creates a state machine for a finished attempt. It only answers hosts that missed the
     /// outcome.
-    #[must_use]
     pub fn over(setup: Setup, now_ms: u64) -> Self {
         let mut machine = Self::at_record(setup, now_ms);
         machine.release_daemon();
@@ -152,14 +149,12 @@ impl Machine {
 
     /// Sets the stage's risk. The rollback configuration of a [`Risk::Recovery`] lists the dead
     /// nodes, so it cannot bring quorum back.
-    #[must_use]
     pub fn with_risk(self, risk: Risk) -> Self {
         Self { risk, ..self }
     }
 
     /// Sets the quorum votes that remain after the rollback, if the stage is a join. They decide
     /// whether a member without quorum rolls back on its local disk.
-    #[must_use]
     pub fn with_votes_of(self, stage: &Stage) -> Self {
         let back = stage.back.as_ref().filter(|_| matches!(stage.kind(), StageKind::Join { .. }));
         let back = back.and_then(|back| Config::parse(&back.text).ok());
@@ -168,13 +163,11 @@ impl Machine {
     }
 
     /// Whether every host in the stage has reported an outcome.
-    #[must_use]
     pub fn all_know(&self) -> bool {
         self.tally.votes.all_know()
     }
 
     /// Handles an event and returns the effects to run.
-    #[must_use]
     pub fn on(&mut self, event: Event, now_ms: u64) -> Vec<Effect> {
         self.now = now_ms;
         match event {
@@ -212,7 +205,6 @@ impl Machine {
 
     /// Fails the stage without the other agents, and returns the effects to run. Nothing is rolled
     /// back, so the caller has to check [`crate::kinds::rescue::host::may_interrupt`].
-    #[must_use]
     pub fn interrupt(&mut self, why: String, now_ms: u64) -> Vec<Effect> {
         self.now = now_ms;
         if self.unfinished() {

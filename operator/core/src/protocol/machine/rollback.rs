@@ -8,7 +8,7 @@ use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::setup::WhichConfig;
 use crate::protocol::vote::{Role, Vote};
-use crate::reason::compat::{POSTPONED, postponed_cause};
+use crate::reason::phrases::{POSTPONED, postponed_cause};
 
 impl Machine {
     pub(super) fn follow_rollback(&mut self) {

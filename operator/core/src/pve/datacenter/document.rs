@@ -50,26 +50,22 @@ pub struct Entry<'a> {
 
 impl Document {
     /// Parses any bytes.
-    #[must_use]
     pub fn parse(bytes: &[u8]) -> Self {
         let line = |span: Range<usize>| Line { what: scan(bytes, span.clone()), span };
         Self { bytes: bytes.to_vec(), lines: lines(bytes).map(line).collect() }
     }
 
     /// The bytes, exactly those that were parsed.
-    #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         self.bytes.clone()
     }
 
     /// The bytes, borrowed.
-    #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes
     }
 
     /// All keys with their values, in file order, repeated ones included.
-    #[must_use]
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = Entry<'_>> {
         self.lines.iter().enumerate().filter_map(|(at, line)| match &line.what {
             What::Key { name, value } => Some(Entry {
@@ -82,7 +78,6 @@ impl Document {
     }
 
     /// Looks up a key. If it is repeated, the last entry wins.
-    #[must_use]
     pub fn entry(&self, key: &str) -> Option<Entry<'_>> {
         self.entries().rfind(|entry| entry.key == key.as_bytes())
     }

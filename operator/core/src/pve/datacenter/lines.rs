@@ -26,7 +26,6 @@ pub enum TransferWish {
 
 impl TransferWish {
     /// Returns the desired line, given the current one.
-    #[must_use]
     pub fn line(self, now: Option<Transfer>) -> Option<Transfer> {
         match self {
             Self::NoLine => None,
@@ -36,7 +35,6 @@ impl TransferWish {
     }
 
     /// Whether a line matches the desired state.
-    #[must_use]
     pub fn is_met_by(self, line: Option<Transfer>) -> bool {
         self.line(line) == line
     }
@@ -56,7 +54,6 @@ pub struct DatacenterView {
 
 impl DatacenterView {
     /// Builds the view of a file.
-    #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         let document = Document::parse(bytes);
         let line = |traffic: Traffic| match document.transfer(traffic) {

@@ -75,7 +75,6 @@ pub fn codes() -> impl Iterator<Item = &'static Code> {
 }
 
 /// Lints a file, and returns the findings ordered by line.
-#[must_use]
 pub fn lint(document: &Document) -> Vec<Finding> {
     let mut found: Vec<Finding> = document.entries().filter_map(|entry| dropped(&entry)).collect();
     found.extend(repeated(document));

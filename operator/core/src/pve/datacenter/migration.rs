@@ -23,7 +23,6 @@ impl Traffic {
     pub const ALL: [Self; 2] = [Self::Migration, Self::Replication];
 
     /// The key in datacenter.cfg.
-    #[must_use]
     pub const fn key(self) -> &'static str {
         match self {
             Self::Migration => "migration",
@@ -48,7 +47,6 @@ pub enum TransferType {
 
 impl TransferType {
     /// The value as spelled in datacenter.cfg.
-    #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
             Self::Secure => "secure",
@@ -98,14 +96,12 @@ impl Document {
 
     /// Returns `migration_unsecure`, which Proxmox VE 4.3 replaced with `migration`. Returns `None`
     /// if it is missing or not a boolean.
-    #[must_use]
     pub fn migration_unsecure(&self) -> Option<bool> {
         boolean(&String::from_utf8_lossy(self.entry("migration_unsecure")?.value))
     }
 
     /// Returns the effective setting for this traffic. If its line is missing or invalid,
     /// replication falls back to `migration`, and migration to `migration_unsecure`.
-    #[must_use]
     pub fn in_force(&self, traffic: Traffic) -> Transfer {
         if let Ok(Some(transfer)) = self.transfer(traffic) {
             return transfer;

@@ -22,7 +22,6 @@ impl NextId {
 
 impl Document {
     /// Reads `next-id`. `None` if it has an unknown property or value.
-    #[must_use]
     pub fn next_id(&self) -> Option<NextId> {
         let line = self.entry("next-id").map_or(&[][..], |entry| entry.value);
         let values = NEXT_ID.read(std::str::from_utf8(line).ok()?).ok()?;

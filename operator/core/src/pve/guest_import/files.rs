@@ -2,9 +2,6 @@
 
 use std::collections::BTreeMap;
 
-#[allow(deprecated, reason = "keeps the paths of earlier releases")]
-pub use crate::compat::guests::{has_running_task, placement};
-
 /// A file that a joining host brings along.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ImportFile {
@@ -23,7 +20,6 @@ pub type ImportFiles = BTreeMap<ImportFile, Vec<u8>>;
 
 impl ImportFile {
     /// The guest that this file defines.
-    #[must_use]
     pub const fn guest(self) -> Option<u32> {
         match self {
             Self::Vm(id) | Self::Container(id) => Some(id),

@@ -26,7 +26,6 @@ pub struct GuestImport {
 
 impl GuestImport {
     /// The import of a host with these guests, and these entries in its storage.cfg.
-    #[must_use]
     pub fn of(guests: BTreeSet<u32>, storages: &[Storage]) -> Self {
         Self { guests, storages: storage::used(storages).map(|used| used.name).collect() }
     }
@@ -37,7 +36,7 @@ impl GuestImport {
 pub struct ImportView {
     /// `PveHost.spec.importGuests`.
     pub is_requested: bool,
-    /// The entries of the host's storage.cfg. An older agent reports none.
+    /// The entries of the host's storage.cfg.
     pub storages: Vec<Storage>,
     /// Whether files wait on the host's disk.
     pub state: ImportState,

@@ -85,7 +85,6 @@ pub enum StorageConflict {
 }
 
 /// Reads the entries of a node's storage.cfg.
-#[must_use]
 pub fn storages(text: &str, node: &str) -> Vec<Storage> {
     sections(text).map(|section| storage(&section, node)).collect()
 }
@@ -172,7 +171,6 @@ pub fn added(own: &[Storage], cluster: &[Storage]) -> impl Iterator<Item = Stora
 }
 
 /// Compares a joining host's storages with the cluster's.
-#[must_use]
 pub fn conflicts(own: &[Storage], cluster: &[Storage]) -> Vec<StorageConflict> {
     let conflict = |Storage { name, scope, digest, content, .. }| match (
         scope,
@@ -197,7 +195,6 @@ pub fn merge(cluster: &str, own: &str, node: &str) -> Result<String, Vec<Storage
 }
 
 /// Like [`merge`], where the cluster's entries only have to fit the `needed` storages.
-#[doc(hidden)]
 pub fn merge_needed(
     cluster: &str,
     own: &str,

@@ -36,7 +36,6 @@ impl PlacementFiles {
         [SettingKind::PciMapping, SettingKind::UsbMapping, SettingKind::DirectoryMapping];
 
     /// The nodes that the jobs, storages and HA rules name.
-    #[must_use]
     pub fn named_nodes(&self) -> NamedNodes {
         let mut named = NamedNodes::new();
         for (kind, text) in &self.references {
@@ -67,7 +66,6 @@ pub struct Placement<'a> {
 
 impl<'a> Placement<'a> {
     /// Parses the files.
-    #[must_use]
     pub fn new(files: &'a PlacementFiles) -> Self {
         let storages = sections(DEFAULT_STORAGE).chain(files.sections(ReferenceKind::Storage));
         let resources = files.sections(ReferenceKind::HaResource);

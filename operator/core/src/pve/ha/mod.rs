@@ -16,7 +16,6 @@ pub use crate::conf::stall::MAX_STALL_MILLIS;
 pub use standing::Standing;
 pub use state::{Arming, DisarmObstacle, Evacuation, HaFiles, HaState};
 use status::Status;
-#[doc(hidden)]
 pub use unreached::{Unreached, unreached};
 
 /// The first pve-ha-manager version with `disarm-ha` and `arm-ha` (pve.md 7).
@@ -34,27 +33,22 @@ pub(crate) const STOP_BY_HAND: &str = "run `systemctl stop pve-ha-lrm` on all no
 
 impl HaFiles {
     /// This node and the maintenance mode of HA; `None` if a file cannot be parsed.
-    #[must_use]
     pub fn evacuation(&self) -> Option<Evacuation> {
         Status::parse(self).map(|status| status.evacuation())
     }
 
     /// Whether the LRM of this host runs and is not shutting down.
-    #[must_use]
     pub fn lrm_runs(&self) -> bool {
         Status::parse(self).is_some_and(|status| status.lrm_runs())
     }
 
     /// Whether a status file cannot be parsed, or the LRM of this host has stopped writing its own.
-    #[doc(hidden)]
-    #[must_use]
     pub fn is_stalled(&self) -> bool {
         Status::parse(self).is_none_or(|status| !status.has_fresh_lrm())
     }
 
     /// Whether the CRM lists a node; `None` if its file is missing or cannot be parsed. The CRM
     /// lists a removed node for another hour.
-    #[must_use]
     pub fn crm_lists(&self, node: &str) -> Option<bool> {
         // The file is missing for a moment while the CRM replaces it (pmxcfs.md 3).
         self.manager_status.as_ref()?;
@@ -86,7 +80,6 @@ pub struct Ha {
 
 impl Ha {
     /// Reads the files of one host.
-    #[must_use]
     pub fn read(files: &HaFiles) -> Self {
         let asked = files.crm_commands.as_deref().and_then(last_asked);
         let read = Status::parse(files).and_then(|status| {
@@ -101,7 +94,6 @@ impl Ha {
     }
 
     /// Whether HA is armed and no `disarm-ha` is pending.
-    #[must_use]
     pub fn is_armed(&self) -> bool {
         self.arming == Arming::Armed
             && self.state != HaState::Unknown
@@ -118,7 +110,6 @@ fn last_asked(commands: &str) -> Option<Asked> {
 }
 
 /// Whether this pve-ha-manager version supports `disarm-ha`. False if the version cannot be parsed.
-#[must_use]
 pub fn knows_disarm(version: &str) -> bool {
     let numbers = |text: &str| -> Option<Vec<u32>> {
         let upstream = text.split(['-', '~', '+']).next()?;

@@ -33,7 +33,6 @@ pub struct Standing {
 
 impl Standing {
     /// Reads the files of one host.
-    #[must_use]
     pub fn read(files: &HaFiles) -> Self {
         let Some(status) = Status::parse(files) else {
             return Self {

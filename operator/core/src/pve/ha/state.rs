@@ -37,7 +37,6 @@ pub enum DisarmObstacle {
 
 impl DisarmObstacle {
     /// The cause and the remedy, for the host that reports the obstacle.
-    #[must_use]
     pub fn message(self, host: &HostName) -> String {
         let run = self.command().map(|command| format!("run `{command}` on {host}"));
         self.before_command(host) + &run.unwrap_or_default()
@@ -86,7 +85,6 @@ pub enum HaState {
 
 impl HaState {
     /// Whether a loss of quorum may reset the host. An unknown state is treated as unsafe.
-    #[must_use]
     pub const fn may_reset(self) -> bool {
         match self {
             Self::Active | Self::Unknown => true,
@@ -95,7 +93,6 @@ impl HaState {
     }
 
     /// Whether a watchdog may be open now, or after HA has been armed again.
-    #[must_use]
     pub const fn is_in_use(self) -> bool {
         self.may_reset() || matches!(self, Self::Disarmed)
     }
@@ -115,7 +112,6 @@ pub enum Arming {
 
 /// A node and the maintenance mode of HA.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Evacuation {
     /// Whether HA manages any guest of the cluster.
     pub has_resources: bool,
@@ -124,6 +120,5 @@ pub struct Evacuation {
     /// The HA resources that run on the node or move to it.
     pub remaining: Vec<String>,
     /// Whether the CRM still lists the node in that mode, or moves a resource to it.
-    #[doc(hidden)]
     pub is_unsettled: bool,
 }

@@ -14,7 +14,6 @@ const LONGEST_COMMAND: usize = 700;
 
 /// An HA resource that is not in its requested state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Unreached {
     /// Its ID, such as `vm:100`.
     pub resource: String,
@@ -30,7 +29,6 @@ pub struct Unreached {
 
 impl Unreached {
     /// Whether HA has given up. It passes through the other states in its normal work.
-    #[must_use]
     pub fn has_failed(&self) -> bool {
         self.reached == "error"
     }
@@ -38,7 +36,6 @@ impl Unreached {
 
 /// Compares the CRM's status with the texts of ha/resources.cfg and ha/rules.cfg. A migration may take
 /// hours, and HA that is frozen or disarmed was told to wait.
-#[must_use]
 pub fn unreached(files: &HaFiles, resources: &str, rules: &str) -> Vec<Unreached> {
     let status = Status::parse(files).filter(|status| status.arming() == Some(Arming::Armed));
     let Some(status) = status else { return Vec::new() };

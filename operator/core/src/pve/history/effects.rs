@@ -15,7 +15,6 @@ struct Pair<'a> {
 type Describe = fn(&Pair<'_>) -> Option<String>;
 
 /// The effects of replacing the file at this path below /etc/pve. A missing file is an empty text.
-#[must_use]
 pub fn effects(path: &str, now: &str, restored: &str) -> Vec<String> {
     let (describe, schema): (Describe, &Schema) = match path {
         "ha/resources.cfg" => (of_resource, &schema::HA_RESOURCES),

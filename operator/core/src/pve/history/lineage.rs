@@ -37,17 +37,14 @@ pub struct Stamp {
     pub mtime: i64,
 }
 
-#[doc(hidden)]
 impl Stamp {
     /// Stands for a change that came with another database, and that no write has made.
-    #[must_use]
     pub const fn without_write(mtime: i64) -> Self {
         Self { version: 0, writer: LOCAL_MODE, mtime }
     }
 
     /// Whether a database with this last write is as pmxcfs has created it. A member's has only
     /// corosync.conf then, until it gets the others' copy.
-    #[must_use]
     pub const fn is_of_new_database(self) -> bool {
         self.writer == LOCAL_MODE && self.version <= WRITES_OF_CREATION
     }
@@ -113,7 +110,6 @@ impl Listing {
 
 /// Whether a host that had the first corosync.conf is in another cluster with the second. The writes of
 /// two clusters have nothing in common, so their numbers prove no loss.
-#[must_use]
 pub fn is_other_cluster(old: &Config, new: &Config, own_name: &str) -> bool {
     let others = |config: &Config| -> BTreeSet<String> {
         let nodes = config.nodes.iter().filter(|node| node.name.as_str() != own_name);
@@ -246,8 +242,6 @@ impl Lineage {
 
     /// The newest row that is left, if `new` is an earlier state of `old`, such as a backup. It then
     /// lacks a write that all nodes had, which no merge explains. Call before [`Self::observe`].
-    #[doc(hidden)]
-    #[must_use]
     pub fn set_back_to(&self, old: &Listing, new: &Listing, peers: &BTreeSet<u32>) -> Option<u64> {
         let on_all_nodes = self.shared_with(peers).into_values().fold(old.tip.version, u64::min);
         let has_gone_back = |(path, now): (&String, &Stamp)| {
@@ -262,7 +256,6 @@ impl Lineage {
     }
 
     /// Forgets who has made the writes so far, because an older database uses their numbers again.
-    #[doc(hidden)]
     pub fn forget_writers(&mut self) {
         self.spans.clear();
     }
@@ -281,14 +274,12 @@ impl Lineage {
     }
 
     /// The spans in which not all of these nodes could write. The other agents need them for their proofs.
-    #[must_use]
     pub fn spans_apart(&self) -> Vec<Span> {
         let members = self.group.members();
         self.spans.iter().filter(|span| !members.is_subset(&span.writers)).cloned().collect()
     }
 
     /// Whether a node may lack a write. About older writes than the first observation, nothing is known.
-    #[must_use]
     pub fn may_lack(&self, node: u32, write: Stamp) -> bool {
         let known = self.shared.get(&node).copied().or(self.began);
         node != self.group.node && known.is_some_and(|known| known < write.version)
@@ -296,7 +287,6 @@ impl Lineage {
 
     /// Whether the members or their state differ. That is worth a write to the disk, unlike a mere
     /// rewrite of a status file.
-    #[must_use]
     pub fn has_other_group_than(&self, other: &Self) -> bool {
         (&self.group, self.is_synchronising) != (&other.group, other.is_synchronising)
     }
@@ -321,14 +311,12 @@ pub struct Merge {
 
 impl Merge {
     /// No write up to this one can have been lost.
-    #[must_use]
     pub fn safe_up_to(&self) -> u64 {
         self.shared.values().min().copied().unwrap_or(self.tip).max(self.survived)
     }
 
     /// The last write that both databases had, if this host's later ones are proven to be dropped.
     /// `spans` has what each peer has announced.
-    #[must_use]
     pub fn fork(&self, node: u32, spans: &BTreeMap<u32, Vec<Span>>) -> Option<u64> {
         let proven_by = |(peer, shared): (&u32, &u64)| {
             let apart =

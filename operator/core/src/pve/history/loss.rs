@@ -56,7 +56,6 @@ pub enum Removal {
 
 impl Removal {
     /// Says what the lost side had done, such as `n3 had moved guest 100 to n3`.
-    #[must_use]
     pub fn describe(&self, lost: &Writing, guest: impl fmt::Display) -> String {
         let side = lost.node.as_deref().unwrap_or("the other side");
         match self {
@@ -67,7 +66,6 @@ impl Removal {
 }
 
 /// How guests have vanished without being destroyed.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum DeletionKind {
@@ -85,7 +83,6 @@ pub enum DeletionKind {
 /// writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Deletion {
     /// The path below /etc/pve. It is empty if everything was deleted.
     pub directory: String,
@@ -100,20 +97,17 @@ pub struct Deletion {
     /// The IDs of its lost writes.
     pub writes: BTreeSet<String>,
     /// What has happened.
-    #[doc(hidden)]
     pub kind: DeletionKind,
 }
 
 /// What a host's history knows about the causes of its lost writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LossDetails {
     /// The lost moves of guests and deletions of guests or files, by the IDs of their writes.
     pub removals: BTreeMap<String, Removal>,
     /// The deletion that has caused some of them.
     pub deletion: Option<Deletion>,
     /// The file other than a guest's configuration that a lost change had deleted, by the ID of its write.
-    #[doc(hidden)]
     pub deleted_files: BTreeMap<String, String>,
 }
 
@@ -131,7 +125,6 @@ pub struct LostFile<'a> {
 }
 
 /// Judges the files of one item. `configuration` is the path that has the guest's configuration now.
-#[must_use]
 pub fn conflict(files: &[LostFile<'_>], configuration: Option<&str>) -> Option<Conflict> {
     let open = || files.iter().filter(|file| file.current != file.lost);
     let brings_guest = open().any(|it| it.lost.is_some() && configured_guest(it.path).is_some());

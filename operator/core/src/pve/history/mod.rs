@@ -4,7 +4,6 @@
 //! done about each lost write, [`guest`] what may be done to a guest, and [`paths`] which files matter.
 //! `effects` says what Proxmox VE does after the restore of another file.
 
-#[doc(hidden)]
 pub mod effects;
 pub mod guest;
 pub mod lineage;

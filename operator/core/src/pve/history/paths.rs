@@ -4,7 +4,6 @@
 use std::fmt;
 
 /// The IDs that guests have had, since Proxmox VE 9.3 (facts/pve.md 8.3).
-#[doc(hidden)]
 pub const USED_GUEST_IDS: &str = "virtual-guest/used-guest-ids";
 
 /// The ID by which backup software tells installations apart. Only pmxcfs can write it
@@ -22,7 +21,6 @@ pub enum Item {
 
 impl Item {
     /// The item that a file belongs to.
-    #[must_use]
     pub fn of(path: &str) -> Self {
         let rules = || guest_id(path.strip_prefix("firewall/")?.strip_suffix(".fw")?);
         configured_guest(path)
@@ -31,7 +29,6 @@ impl Item {
     }
 
     /// The guest's ID.
-    #[must_use]
     pub const fn guest(&self) -> Option<u32> {
         match self {
             Self::Guest(id) => Some(*id),
@@ -50,7 +47,6 @@ impl fmt::Display for Item {
 }
 
 /// The ID of the guest whose configuration a file is. pmxcfs allows one such file for each ID.
-#[must_use]
 pub fn configured_guest(path: &str) -> Option<u32> {
     let (_node, rest) = path.strip_prefix("nodes/")?.split_once('/')?;
     let name = rest.strip_prefix("qemu-server/").or_else(|| rest.strip_prefix("lxc/"))?;
@@ -58,21 +54,18 @@ pub fn configured_guest(path: &str) -> Option<u32> {
 }
 
 /// Whether a path is this directory, or lies in it. The empty directory is all of /etc/pve.
-#[must_use]
 pub fn is_below(path: &str, directory: &str) -> bool {
     let rest = path.strip_prefix(directory);
     directory.is_empty() || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// The node in whose directory a path is.
-#[must_use]
 pub fn node_of(path: &str) -> Option<&str> {
     path.strip_prefix("nodes/")?.split('/').next()
 }
 
 /// The name of the cluster-wide lock under which Proxmox VE changes a file, if there is one. A guest's
 /// configuration has a lock on its node instead.
-#[must_use]
 pub fn cluster_lock(path: &str) -> Option<String> {
     let names: Vec<&str> = path.split('/').collect();
     match names.as_slice() {
@@ -101,7 +94,6 @@ fn guest_id(digits: &str) -> Option<u32> {
 
 /// Whether the history keeps a path. It leaves out locks, the status files that daemons rewrite
 /// every few seconds, and the temporary files from which others are renamed.
-#[must_use]
 pub fn is_recorded(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     let is_status =
@@ -124,7 +116,6 @@ pub(crate) fn is_temporary(path: &str) -> bool {
 /// Whether it is a problem if a merge undoes a write to this file. The operator keeps corosync.conf
 /// as declared, and Proxmox VE replaces the key of its tickets every day. A lost list of used guest IDs
 /// would replace the other side's, which is as valuable. The cluster's ID cannot be restored.
-#[must_use]
 pub fn is_missed_when_lost(path: &str) -> bool {
     const RENEWED: [&str; 4] =
         ["corosync.conf", "authkey.pub", "authkey.pub.old", "priv/authkey.key"];

@@ -40,7 +40,6 @@ pub const HELD_FILES: [HeldFile; 5] = [GROUPS, RESOURCES, JOBS, CRON, REPLICATIO
 
 /// Whether a path is one of those files, under either name. They are written back, so a [`Hold`] has
 /// their texts in [`latin1`](crate::pve::latin1).
-#[must_use]
 pub fn is_held_file(path: &str) -> bool {
     HELD_FILES.iter().any(|file| file.path == path || file.held == path)
 }
@@ -92,7 +91,6 @@ pub struct Hold {
 
 impl Hold {
     /// Whether a hold needs this file.
-    #[must_use]
     pub fn reads(path: &str) -> bool {
         configured_guest(path).is_some()
             || [STORAGES, HELD_GUESTS].contains(&path)
@@ -106,7 +104,6 @@ impl Hold {
     }
 
     /// An agent of version 0.2.0 releases only the HA resources, so any of the files counts.
-    #[must_use]
     pub fn is_active(&self) -> bool {
         HELD_FILES.iter().any(|file| self.files.contains_key(file.held))
     }
@@ -131,14 +128,12 @@ impl Hold {
     }
 
     /// The IDs of all guests that are still held.
-    #[must_use]
     pub fn held_ids(&self) -> BTreeSet<u32> {
         self.held_guests().map(|guest| guest.id).collect()
     }
 
     /// The released guests of a node that have `onboot`, each with whether a backup has locked it.
     /// HA's guests are left out, because a start would change their requested state.
-    #[must_use]
     pub fn to_start_on(&self, node: &str) -> Vec<(u32, bool)> {
         let of_ha = self.guests_of_ha();
         let is_released = |id| !self.is_active() || self.guests.released.contains(&id);

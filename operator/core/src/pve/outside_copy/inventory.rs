@@ -27,7 +27,6 @@ pub enum Listing {
 
 impl Listing {
     /// Reads the table of `pvesm list`, whose columns are the volume, its format, type, size and guest.
-    #[must_use]
     pub fn parse(table: &str) -> Self {
         let mut volumes = BTreeMap::new();
         for line in table.lines() {
@@ -81,7 +80,6 @@ impl Inventory {
     }
 
     /// One sentence for each guest that stays held, and one for the volumes without a guest.
-    #[must_use]
     pub fn sentences(&self) -> Vec<String> {
         let held = self.obstacles.iter().map(|(id, why)| format!("Guest {id} stays held: {why}."));
         let mut sentences: Vec<String> = held.collect();
@@ -107,7 +105,6 @@ pub struct HoldReport {
 
 impl Hold {
     /// The storages on which a node may have something that a guest needs.
-    #[must_use]
     pub fn storages_of(&self, node: &str) -> BTreeSet<String> {
         // Proxmox VE has `local` even if the file lacks it.
         let mut found = BTreeSet::from(["local".to_owned()]);
@@ -126,7 +123,6 @@ impl Hold {
 
     /// Judges the held guests. `nodes` has the listings of each member. The guests
     /// in `anyway` count as ready.
-    #[must_use]
     pub fn inventory(&self, nodes: &BTreeMap<String, NodeVolumes>, anyway: &[u32]) -> Inventory {
         let mut inventory = Inventory { unnamed: self.unnamed(nodes), ..Inventory::default() };
         for guest in self.held_guests() {
@@ -156,7 +152,6 @@ impl Hold {
     }
 
     /// One sentence for each node with guests among `ids` that start at boot. HA starts its own.
-    #[must_use]
     pub fn starts_at_boot(&self, ids: &BTreeSet<u32>) -> Vec<String> {
         let ids = ids - &self.guests_of_ha();
         let mut by_node: BTreeMap<&str, Vec<u32>> = BTreeMap::new();

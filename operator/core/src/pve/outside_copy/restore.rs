@@ -15,20 +15,17 @@ pub const AUTHORIZED_KEYS: &str = "priv/authorized_keys";
 pub const COPY_RECORD: &str = "priv/pvecm-copy.json";
 
 /// The file with the private key that signs the copies for the key with this name.
-#[must_use]
 pub fn signing_key_path(key_name: &str) -> String {
     format!("priv/pvecm-copy-{key_name}.key")
 }
 
 /// The name of the key whose copies a file signs.
-#[must_use]
 pub fn signed_key_name(path: &str) -> Option<&str> {
     path.strip_prefix("priv/pvecm-copy-")?.strip_suffix(".key")
 }
 
 /// Whether a copy has this path. Proxmox VE replaces the key of its tickets daily, even on an idle
 /// cluster. The record changes after a copy is written, and a restore makes a new one.
-#[must_use]
 pub fn is_copied(path: &str) -> bool {
     let left_out = ["authkey.pub", "authkey.pub.old", "priv/authkey.key", COPY_RECORD];
     is_recorded(path) && !left_out.contains(&path)
@@ -36,7 +33,6 @@ pub fn is_copied(path: &str) -> bool {
 
 /// Whether a restore writes this path unchanged. The others identify the old machines, would start
 /// corosync, a guest or a job, belong to pmxcfs, or are merged with those of the new installation.
-#[must_use]
 pub fn is_restored_as_is(path: &str) -> bool {
     let of_machine = ["/ssh_known_hosts", "/pve-ssl.key", "/pve-ssl.pem"];
     let is_of_machine = node_of(path).is_some() && of_machine.iter().any(|it| path.ends_with(it));
@@ -60,7 +56,6 @@ pub struct Storages {
 }
 
 /// Adds the storages of a new installation to those of the copy. They exist only on its `node`.
-#[must_use]
 pub fn merge_storages(installed: &str, copied: &str, node: &str) -> Storages {
     let mut text = copied.to_owned();
     let mut notes = Vec::new();

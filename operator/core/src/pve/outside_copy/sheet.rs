@@ -21,19 +21,16 @@ const CHECKSUM_MODULUS: usize = 32_749;
 const MOST_TYPING_ERRORS: usize = 8;
 
 /// The short name of a key, as it appears on the sheet and in the name of the copies' directory.
-#[must_use]
 pub fn key_name(recipient: &str) -> String {
     Digest::of(recipient.as_bytes()).to_string()[..8].to_owned()
 }
 
 /// The usual name of the sheet's file.
-#[must_use]
 pub fn file_name(recipient: &str) -> String {
     format!("pvecm-sheet-{}.txt", key_name(recipient))
 }
 
 /// The lines that turn an identity file of `age` into a sheet.
-#[must_use]
 pub fn owner_lines(cluster: &str, signer: &str) -> String {
     format!("# cluster: {cluster}\n# signer: {signer}\n")
 }
@@ -54,7 +51,6 @@ pub struct Sheet<'a> {
 
 impl Sheet<'_> {
     /// The whole text.
-    #[must_use]
     pub fn text(&self) -> String {
         let Self { cluster, private_key, .. } = self;
         let source = self.source.replace(char::is_control, "");
@@ -122,7 +118,6 @@ fn checksum(line: usize, data: &[char]) -> [char; CHECKSUM_LENGTH] {
 
 /// Why a text is no sheet. No message quotes it.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum SheetError {
     #[error(
         "it has no key; type the sheet's four rows from `Line 1:` to `Line 4:`, with those labels"
@@ -196,7 +191,6 @@ impl Keys {
     }
 
     /// Compares the sheet with the signer of a copy.
-    #[must_use]
     pub fn signer_match(&self, signer: &str) -> SignerMatch {
         match &self.signer {
             Signer::Digest(digest) if *digest == signer_digest(signer) => SignerMatch::Same,

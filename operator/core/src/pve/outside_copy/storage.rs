@@ -11,7 +11,6 @@ const KEEP_LAST: usize = 10;
 
 /// Why a node cannot write to a storage.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum StorageError {
     /// storage.cfg lacks it.
     #[error("there is no storage {0}; `pvesm status` lists the storages")]
@@ -28,7 +27,6 @@ pub enum StorageError {
 
 /// A storage in the file system.
 #[derive(Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Place {
     /// Its directory.
     pub path: String,
@@ -60,7 +58,6 @@ pub fn place(storages: &str, id: &str, node: &str) -> Result<Place, StorageError
 }
 
 /// Where to find a storage without storage.cfg: a share as `mount` takes it, or else its directory.
-#[must_use]
 pub fn source(storages: &str, id: &str) -> Option<String> {
     let storage = sections(storages).find(|section| section.name == id)?;
     let value = |key| storage.value(key).unwrap_or_default();
@@ -75,7 +72,6 @@ pub fn source(storages: &str, id: &str) -> Option<String> {
 
 /// The first of these nodes that has the storage. If none has it, the first one tries and reports why
 /// it fails.
-#[must_use]
 pub fn writer<'a>(storages: &str, id: &str, nodes: &'a BTreeSet<String>) -> Option<&'a String> {
     nodes.iter().find(|node| place(storages, id, node).is_ok()).or(nodes.first())
 }
@@ -84,7 +80,6 @@ pub fn writer<'a>(storages: &str, id: &str, nodes: &'a BTreeSet<String>) -> Opti
 /// written. Those differ after a clock that was ahead, because a new name must sort last.
 ///
 /// Only days that have a copy count, so neither a quiet month nor a wrong clock deletes the older ones.
-#[must_use]
 pub fn expired(copies: &BTreeMap<i64, i64>, keep_daily: usize) -> Vec<i64> {
     let mut days = BTreeSet::new();
     let mut expired = Vec::new();

@@ -1,5 +1,6 @@
 use super::*;
 use crate::change::{ConfText, Course, Parent, StageResult, Tombstone};
+use crate::health::HostHealth;
 use crate::ids::{ChangeNumber, ConfigVersion, NodeId};
 use crate::plan::drift::HostDrift;
 use crate::pve::ha::HaState;
@@ -90,6 +91,9 @@ pub fn view(version: u64, applied: Option<AppliedStage>) -> HostView {
         lives_alone: false,
         may_share: BTreeSet::new(),
         import: crate::pve::guest_import::ImportView::default(),
+        health: HostHealth::default(),
+        catalog: None,
+        settings: None,
         pmxcfs_file: Some(FileView::from(&conf(version))),
         disk_file: Some(FileView::from(&conf(version))),
         datacenter: None,
@@ -124,10 +128,8 @@ fn hosts(version: u64, applied: impl Into<Option<AppliedStage>>) -> Hosts {
 
 /// The spec is unchanged since planning and blocks nothing.
 fn usual(hosts: &Hosts) -> AdvanceContext<'_> {
-    static NO_HEALTH: BTreeMap<HostName, HostHealth> = BTreeMap::new();
     AdvanceContext {
         hosts,
-        health: &NO_HEALTH,
         generation: Some(3),
         paused: false,
         disarms: false,

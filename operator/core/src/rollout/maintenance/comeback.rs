@@ -56,7 +56,7 @@ pub struct Comeback {
     pub nodes: BTreeMap<String, NodeGuests>,
     /// How the guests start, and where they could.
     pub table: GuestTable,
-    /// `None` on a node without Ceph, and from an agent of an earlier release.
+    /// `None` on a node without Ceph.
     pub ceph: Option<CephState>,
     /// The request asks for `noout` on the node's OSDs.
     pub wants_noout: bool,
@@ -94,7 +94,6 @@ impl Comeback {
     }
 
     /// The IDs of the guests and the names of the daemons that keep a node's maintenance from ending.
-    #[must_use]
     pub fn missing(&self, node: &str) -> Vec<String> {
         let guests = self.missing_guests(node).into_iter().map(|id| id.to_string());
         guests.chain(self.missing_daemons()).collect()

@@ -32,7 +32,6 @@ pub enum Harm<'a> {
 
 impl Reboot<'_> {
     /// The harm that the request does not accept. No request accepts a kill.
-    #[must_use]
     pub fn harm<'a>(
         &self,
         node: &'a str,
@@ -55,7 +54,6 @@ impl Reboot<'_> {
 }
 
 /// Whether HA would move its guests off a node in maintenance mode.
-#[must_use]
 pub fn is_ha_active(observed: &ObservedCluster) -> bool {
     observed.current().any(|(_, host)| host.ha == HaState::Active)
 }

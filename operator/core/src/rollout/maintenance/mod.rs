@@ -1,9 +1,7 @@
 //! Decides whether the node in the annotation `pvecm.io/maintenance` may go down, and when it is back.
 
-#[doc(hidden)]
 pub mod comeback;
 pub mod harm;
-#[doc(hidden)]
 pub mod outlook;
 pub(super) mod permit;
 mod request;

@@ -31,7 +31,6 @@ pub struct Unmovable {
 
 impl Outlook {
     /// `others` are the nodes that stay up. `None` if the node's guests are unknown.
-    #[must_use]
     pub fn new(table: &GuestTable, node: &str, others: &[&str]) -> Option<Self> {
         let mut outlook = Self::default();
         for guest in table.guests_of(node)?.iter().filter(|it| it.is_running() != Some(false)) {

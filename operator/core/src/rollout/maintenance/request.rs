@@ -4,7 +4,6 @@ use super::comeback::{Comeback, RunningBefore};
 
 /// What the API objects say about the maintenance of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Maintenance {
     /// The node that is to go down. There is one request at most.
     pub requested: Option<String>,
@@ -17,7 +16,6 @@ pub struct Maintenance {
     /// What the agent of that permission's node has answered to its task in that state.
     pub answer: Option<Answer>,
     /// What has to run again before the maintenance ends.
-    #[doc(hidden)]
     pub comeback: Comeback,
 }
 
@@ -70,8 +68,6 @@ impl PermissionState {
 
 impl Maintenance {
     /// The record to store beside the next permission. It is made before any guest moves.
-    #[doc(hidden)]
-    #[must_use]
     pub fn next_record(&self, next: &Permission, now_secs: i64) -> Option<RunningBefore> {
         let stored = self.permission.as_ref().filter(|_| next.state.is_given())?;
         if stored.state.is_given() {

@@ -5,7 +5,6 @@ use crate::health::{Code, Problem, Severity};
 /// The cluster as the status that is about to be written shows it. A permission must not contradict
 /// what the administrator reads there.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Standing {
     /// The nodes in the nodelist.
     pub members: Vec<Member>,
@@ -19,7 +18,6 @@ pub struct Standing {
 
 /// A node in the nodelist.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Member {
     /// Its name.
     pub name: String,
@@ -35,7 +33,6 @@ pub struct Member {
 
 /// The votes of the cluster.
 #[derive(Debug, Clone, Copy, Default)]
-#[non_exhaustive]
 pub struct Votes {
     /// The votes of the running nodes and of the QDevice.
     pub present: i64,

@@ -8,7 +8,6 @@ use crate::plan::tests::world::World;
 use crate::pve::guest_needs::{self, GuestReport, Need, NeedKind};
 use crate::pve::ha::{DisarmObstacle, HaState};
 use crate::situation::guest_table::GuestTable;
-use crate::situation::host_health::HostHealth;
 
 /// A cluster whose agents answer every task at once.
 struct Case {
@@ -87,9 +86,8 @@ impl Case {
         };
         let report =
             GuestReport { nodes: [("n1".to_owned(), guests)].into(), ..GuestReport::default() };
-        let health = HostHealth { guests: Some(report), ..HostHealth::default() };
-        let reports = [("n1".parse().unwrap(), health)].into();
-        case.maintenance.comeback.table = GuestTable::new(&case.world.observed, &reports);
+        case.world.host(1).health.guests = Some(report);
+        case.maintenance.comeback.table = GuestTable::new(&case.world.observed);
         case
     }
 

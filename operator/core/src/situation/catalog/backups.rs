@@ -6,13 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::conflict::Conflict;
-use super::model::{
-    Catalog, Files, Settings, digest, entry_name, is_available, list_items, restrict, setting,
-};
 use super::stale::backup_jobs;
 use super::storage::{KEEP_ALL, RETENTION, retention_of};
 use crate::ids::Digest;
 use crate::pve::sections::sections;
+use crate::situation::host_catalog::{
+    Catalog, Files, Settings, digest, entry_name, is_available, list_items, restrict, setting,
+};
 
 /// The file with the jobs, below /etc/pve.
 pub const JOBS: &str = "jobs.cfg";
@@ -182,7 +182,6 @@ pub(super) fn added_and_lost_jobs<'a>(
 }
 
 /// The sections that the cluster's jobs.cfg lacks. `own_jobs` is that file of the joining host.
-#[must_use]
 pub fn imported_jobs(own_jobs: &str, own: &Catalog, cluster: &Catalog, node: &str) -> String {
     let fates = fates(own, cluster, node);
     let mut text = String::new();
@@ -198,7 +197,6 @@ pub fn imported_jobs(own_jobs: &str, own: &Catalog, cluster: &Catalog, node: &st
 }
 
 /// Where a key is imported to, below /etc/pve. A later join of the node never replaces it with another.
-#[must_use]
 pub fn imported_key_path(node: &str, name: &str, key: &[u8]) -> String {
     format!("{IMPORTED_KEYS}/{node}-{:.8}-{name}", Digest::of(key).to_string())
 }

@@ -6,11 +6,13 @@ use super::definitions::{self, CPU_MODELS, SDN, vnet_firewall};
 use super::firewall::{BLACKLIST, ENABLE, Firewall, NO_EBTABLES};
 use super::guest::GuestReferences;
 use super::losses::{ALL_FILES, OTHER_SECTION_FILES, describe_files, unimported};
-use super::model::{Catalog, Files, Settings, entry_name, files_in, setting, split_name, text};
 use super::other_files::other_files;
 use super::{backups, free_ids, stale, storage, volumes};
 use crate::pve::history::paths::USED_GUEST_IDS;
 use crate::pve::outside_copy::restore::{COPY_RECORD, signed_key_name};
+use crate::situation::host_catalog::{
+    Catalog, Files, Settings, entry_name, files_in, setting, split_name, text,
+};
 
 /// The files in a node's directory that come along with its guests.
 pub const NODE_FILES: [&str; 2] = ["host.fw", "config"];
@@ -22,7 +24,6 @@ const AUTHORIZED_KEYS: &str = "priv/authorized_keys";
 const CLUSTER_FIREWALL: &str = "firewall/cluster.fw";
 
 /// The directories whose files a node's catalog needs, below /etc/pve.
-#[must_use]
 pub fn directories(node: &str) -> Vec<String> {
     let shared = ["", "firewall", "ha", "mapping", "priv", "priv/acme", KEY_DIRECTORY, "sdn"];
     let more = ["sdn/firewall", "virtual-guest", "ceph", "nodes", "priv/ceph"];
@@ -47,7 +48,6 @@ pub fn is_parsed(path: &str, is_own: impl Fn(u32) -> bool) -> bool {
 
 /// Whether a file in [`KEY_DIRECTORY`] is a key of encrypted backups. Unlike a password, it cannot
 /// be set again.
-#[must_use]
 pub fn is_storage_key(name: &str) -> bool {
     [".enc", ".master.pem"].iter().any(|ending| name.ends_with(ending))
 }
@@ -59,7 +59,6 @@ fn guest_id(name: &str, ending: &str) -> Option<u32> {
 impl Catalog {
     /// Builds the catalog of a node. `owners` has every guest in /etc/pve with its node, and
     /// `removed` the nodes that have left their directories behind.
-    #[must_use]
     pub fn of(
         files: &Files,
         node: &str,

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use super::backups::backup_conflicts;
 use super::conflict::Conflict;
 use super::firewall::{ENABLE, UNKNOWN_OPTIONS};
-use super::model::{Catalog, Settings, differing_keys, entry_name, is_available, split_name};
 use super::storage::{KEEP_ALL, RETENTION};
 use crate::pve::guest_import::listed;
+use crate::situation::host_catalog::{
+    Catalog, Settings, differing_keys, entry_name, is_available, split_name,
+};
 
 /// Returns what would mean something else to the `guests` of `node` after its join. The storages
 /// that the host uses are left to [`crate::pve::guest_import::storage`], which merges them.
-#[must_use]
 pub fn conflicts(
     own: &Catalog,
     cluster: &Catalog,

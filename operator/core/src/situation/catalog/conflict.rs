@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 /// Something that keeps a host from joining.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Conflict {
     /// The name for `spec.acceptedLosses`, or `None` if the conflict cannot be accepted.
     pub name: Option<String>,
@@ -25,7 +24,6 @@ impl Conflict {
     }
 
     /// Whether one of these names accepts it.
-    #[must_use]
     pub fn is_accepted(&self, accepted: &BTreeSet<String>) -> bool {
         self.name.as_ref().is_some_and(|name| accepted.contains(name))
     }

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::firewall::Firewall;
-use super::model::{
-    Catalog, Files, RESTRICTED, Settings, digest, list_items, node_key, restrict, setting, text,
-};
 use crate::pve::guest_config::options;
 use crate::pve::sections::sections;
+use crate::situation::host_catalog::{
+    Catalog, Files, RESTRICTED, Settings, digest, list_items, node_key, restrict, setting, text,
+};
 
 pub(super) const CPU_MODELS: &str = "virtual-guest/cpu-models.conf";
 /// The SDN configuration that was last applied. Guests do not see the pending one.

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::model::{Catalog, Settings, digest, entry_name, setting};
+use crate::situation::host_catalog::{Catalog, Settings, digest, entry_name, setting};
 
 /// Defined while the firewall is on. It is off by default, and then filters no guest.
 pub(super) const ENABLE: &str = "firewall/enable";

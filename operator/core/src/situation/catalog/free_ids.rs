@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::join::Node;
-use super::model::{Catalog, Files, Settings, setting, text};
 use super::volumes::foreign_owners;
 use crate::pve::datacenter::{Document, NextId};
 use crate::pve::history::paths::USED_GUEST_IDS;
+use crate::situation::host_catalog::{Catalog, Files, Settings, setting, text};
 
 /// The range that `next-id` enforces. It is empty if that is not known.
 const ALLOWED: &str = "guest-ids/allowed";

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use super::model::entry_name;
 use crate::pve::guest_config::{
     VOLUME_KEYS, is_guest_volume, is_name_character, options, without_number,
 };
+use crate::situation::host_catalog::entry_name;
 
 /// What one guest needs from outside its own files.
 #[derive(Debug, Default)]

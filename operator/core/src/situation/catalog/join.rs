@@ -2,17 +2,16 @@
 
 use super::compare::{conflicts, difference};
 use super::conflict::Conflict;
-use super::model::{Catalog, entry_name};
 use super::storage::is_same_place;
 use super::volumes::{foreign_owners, is_linked_clone};
 use crate::pve::guest_import::listed;
 use crate::pve::guest_import::storage::{self, Storage, StorageConflict};
 use crate::pve::references::ReferenceKind;
+use crate::situation::host_catalog::{Catalog, entry_name};
 use crate::situation::observed::HostView;
 
 /// The reports of one host.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Node<'a> {
     /// The name of its `PveHost`.
     pub host: &'a str,
@@ -24,7 +23,6 @@ pub struct Node<'a> {
 
 impl<'a> Node<'a> {
     /// Combines the reports of a host.
-    #[must_use]
     pub const fn new(host: &'a str, view: &'a HostView, catalog: Option<&'a Catalog>) -> Self {
         Self { host, view, catalog }
     }

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::backups::{IMPORTED_KEYS, added_and_lost_jobs};
-use super::model::{
+use crate::pve::sections::sections;
+use crate::situation::host_catalog::{
     Catalog, Files, Settings, differing_keys, entry_name, files_in, is_available, text,
 };
-use crate::pve::sections::sections;
 
 /// The names in one description.
 const SHOWN: usize = 5;

@@ -6,13 +6,12 @@ use super::conflict::Conflict;
 use super::free_ids::free_ids;
 use super::join::{Node, hidden_content, other_conflicts};
 use super::losses::{losses, notes};
-use super::model::{Catalog, Settings, differing_keys};
 use super::storage::PLACE_KEYS;
 use crate::pve::guest_import::listed;
+use crate::situation::host_catalog::{Catalog, Settings, differing_keys};
 
 /// What one host's move would run into.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HostComparison {
     /// The name of its `PveHost`.
     pub host: String,
@@ -25,7 +24,6 @@ pub struct HostComparison {
 }
 
 /// Compares each of the `old` hosts with the members of the `new` cluster.
-#[must_use]
 pub fn compare_clusters(old: &[Node<'_>], new: &[Node<'_>]) -> Vec<HostComparison> {
     let cluster = new.first().and_then(|member| member.catalog);
     let mut free = free_ids(old, new);

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::definitions::{CPU_MODELS, SDN};
 use super::losses::OTHER_SECTION_FILES;
-use super::model::Files;
 use crate::pve::history::paths::{USED_GUEST_IDS, is_temporary};
+use crate::situation::host_catalog::Files;
 
 /// What pmxcfs and Proxmox VE create on every host. The cluster has its own.
 const GENERATED: [&str; 36] = [

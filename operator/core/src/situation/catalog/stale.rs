@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::model::{Catalog, Files, Settings, entry_name, list_items, restrict, setting, text};
 use super::storage::{KEEP_ALL, RETENTION, retention_of};
 use crate::pve::sections::sections;
+use crate::situation::host_catalog::{
+    Catalog, Files, Settings, entry_name, list_items, restrict, setting, text,
+};
 
 /// A backup job with its options.
 pub(super) type Job<'a> = (String, BTreeMap<&'a str, &'a str>);

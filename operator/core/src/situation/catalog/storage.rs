@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::model::{Catalog, Settings, differing_keys, list_items, restrict, setting};
 use crate::pve::guest_config::options;
 use crate::pve::guest_import::storage::{digest, locating_properties};
 use crate::pve::sections::{Section, sections};
+use crate::situation::host_catalog::{
+    Catalog, Settings, differing_keys, list_items, restrict, setting,
+};
 
 /// The retention that deletes nothing, which is the default.
 pub(super) const KEEP_ALL: &str = "keep-all=1";

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::guest::GuestReferences;
-use super::model::{Catalog, Settings, differing_keys, entry_name, setting};
 use crate::pve::guest_config::volume_owner;
 use crate::pve::guest_import::storage::{self, Storage, is_known_type, volume_types};
+use crate::situation::host_catalog::{Catalog, Settings, differing_keys, entry_name, setting};
 
 /// `unused-content/STORAGE` has a key for each content or volume type that no guest of the node uses.
 const UNUSED_CONTENT: &str = "unused-content";
@@ -50,8 +50,6 @@ pub(super) fn define_unused_content(
 
 impl Catalog {
     /// The storages that the node uses, without the content types that none of its guests needs.
-    #[doc(hidden)]
-    #[must_use]
     pub fn needed_storages(&self, own: &[Storage]) -> Vec<Storage> {
         let mut needed = storage::with_local(own).collect::<Vec<_>>();
         for Storage { name, content, .. } in &mut needed {

@@ -56,7 +56,6 @@ pub struct Fate<'a> {
 
 impl<'a> Guest<'a> {
     /// What HA does if only these nodes remain. They have quorum, and HA is armed.
-    #[must_use]
     pub fn recovery(&self, remaining: &[&'a str]) -> Recovery<'a> {
         let ha = &self.table.ha;
         // A need that only had no room in the report leaves it certain whether HA has the guest.
@@ -150,7 +149,6 @@ impl<'a> Guest<'a> {
 
 impl GuestTable {
     /// What becomes of the guests that may run on a node, the worst first. `None` if they are unknown.
-    #[must_use]
     pub fn fates<'a>(&'a self, node: &str, remaining: &[&'a str]) -> Option<Vec<Fate<'a>>> {
         let mut fates: BTreeMap<Recovery<'a>, BTreeSet<u32>> = BTreeMap::new();
         for guest in self.guests_of(node)?.iter().filter(|it| it.is_running() != Some(false)) {

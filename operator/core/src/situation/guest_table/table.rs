@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use crate::ids::HostName;
 use crate::pve::guest_needs::{Need, NeedKind, NodeGuests};
 use crate::pve::ha::{DisarmObstacle, Standing};
 use crate::pve::schema::is_among;
 use crate::situation::freshness::Freshness;
-use crate::situation::host_health::HostHealth;
 use crate::situation::observed::{HostView, ObservedCluster};
 
 /// A guest with any other lock does not start after its recovery.
@@ -52,22 +50,19 @@ pub struct Hindrance<'a> {
 
 impl GuestTable {
     /// A node's own report counts first. Without one, a quorate node knows more than another.
-    #[must_use]
-    pub fn new(observed: &ObservedCluster, health: &BTreeMap<HostName, HostHealth>) -> Self {
-        let mut current = Vec::new();
-        for (name, view) in &observed.hosts {
-            let is_current = observed.freshness(view) == Freshness::Current;
-            current.extend(health.get(name).filter(|_| is_current).map(|it| (view, it)));
-        }
-        current.sort_by_key(|(view, _)| !view.quorate);
+    pub fn new(observed: &ObservedCluster) -> Self {
+        let views = observed.hosts.values();
+        let mut current: Vec<_> =
+            views.filter(|view| observed.freshness(view) == Freshness::Current).collect();
+        current.sort_by_key(|view| !view.quorate);
         let mut table = Self::default();
-        for (view, health) in current {
+        for view in current {
             let own = &view.hostname;
-            table.running.extend(health.running_guests.clone().map(|it| (own.clone(), it)));
+            table.running.extend(view.health.running_guests.clone().map(|it| (own.clone(), it)));
             if view.quorate {
-                table.add_ha(view, health);
+                table.add_ha(view);
             }
-            let Some(report) = &health.guests else { continue };
+            let Some(report) = &view.health.guests else { continue };
             table.interfaces.extend(report.interfaces.clone().map(|it| (own.clone(), it)));
             for (node, guests) in &report.nodes {
                 // A node without quorum may still list guests that HA has taken from it.
@@ -79,13 +74,13 @@ impl GuestTable {
         table
     }
 
-    fn add_ha(&mut self, view: &HostView, health: &HostHealth) {
+    fn add_ha(&mut self, view: &HostView) {
         match view.fitness.disarm_obstacle {
             Some(DisarmObstacle::LrmStopped) => _ = self.without_lrm.insert(view.hostname.clone()),
             Some(DisarmObstacle::CrmStopped) => self.lacks_master = true,
             Some(DisarmObstacle::ResourcesBusy) | None => {}
         }
-        let Some(report) = &health.guests else { return };
+        let Some(report) = &view.health.guests else { return };
         let Standing { has_resources, in_maintenance, frozen, failed, unknown } = report.ha.clone();
         self.ha.has_resources |= has_resources;
         self.ha.in_maintenance.extend(in_maintenance);
@@ -104,8 +99,7 @@ impl GuestTable {
         &self.ha.in_maintenance
     }
 
-    /// The guests of a node, by ID. `None` if they are unknown, as with an older agent.
-    #[must_use]
+    /// The guests of a node, by ID. `None` if they are unknown.
     pub fn guests_of(&self, node: &str) -> Option<Vec<Guest<'_>>> {
         let (node, siblings) = self.nodes.get_key_value(node)?;
         let row = |id: &u32| Guest { id: *id, node, table: self, siblings };
@@ -126,25 +120,21 @@ impl GuestTable {
 
 impl<'a> Guest<'a> {
     /// `None` if its node has no current report.
-    #[must_use]
     pub fn is_running(&self) -> Option<bool> {
         Some(self.table.running.get(self.node)?.contains(&self.id))
     }
 
     /// Whether its node starts it at boot. HA starts its own guests, whatever their `onboot`.
-    #[must_use]
     pub fn is_started_at_boot(&self) -> bool {
         self.siblings.started_at_boot.contains(&self.id)
     }
 
     /// Whether HA keeps it running.
-    #[must_use]
     pub fn is_started_by_ha(&self) -> bool {
         self.siblings.started_by_ha.contains(&self.id)
     }
 
     /// `qm` or `pct`.
-    #[must_use]
     pub fn program(&self) -> &'static str {
         if self.siblings.containers.contains(&self.id) { "pct" } else { "qm" }
     }
@@ -156,7 +146,6 @@ impl<'a> Guest<'a> {
     }
 
     /// What keeps a node from starting it, apart from HA's rules. A certain hindrance comes first.
-    #[must_use]
     pub fn hindrance_on(&self, node: &'a str) -> Option<Hindrance<'a>> {
         let unmet = self.needs().filter_map(|need| {
             let is_met = self.is_met(need, node);

@@ -1,5 +1,3 @@
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
 
 use super::{GuestTable, named_guests};
@@ -9,7 +7,6 @@ use crate::pve::guest_needs::{GuestReport, NeedKind, NodeGuests, Placement, Plac
 use crate::pve::ha::{HaFiles, Standing};
 use crate::pve::node_settings::SettingKind;
 use crate::pve::references::ReferenceKind;
-use crate::situation::host_health::HostHealth;
 
 const STORAGES: &str = "lvmthin: thin\n\nzfspool: tank\n\nnfs: nas\n\nrbd: pair\n\tnodes n1,n2\n\n\
                         nfs: off\n\tdisable\n";
@@ -27,7 +24,7 @@ fn table(config: &str, texts: &[(ReferenceKind, &str)]) -> GuestTable {
         mappings: [(SettingKind::PciMapping, MAPPINGS.to_owned())].into(),
         nodes: ["n1", "n2", "n3"].map(str::to_owned).into(),
     };
-    let mut health = BTreeMap::new();
+    let mut world = World::running(3, &[0]);
     for (node, id, config) in [("n1", 100, config), ("n2", 101, ""), ("n3", 102, "")] {
         let mut guests = NodeGuests::default();
         Placement::new(&files).add(&mut guests, id, false, &GuestConfig::new(config.as_bytes()));
@@ -35,10 +32,9 @@ fn table(config: &str, texts: &[(ReferenceKind, &str)]) -> GuestTable {
         let interfaces = Some(["vmbr0".to_owned(), bridge.to_owned()].into());
         let mut report = GuestReport { interfaces, ..GuestReport::default() };
         report.add(node, guests);
-        let report = HostHealth { guests: Some(report), ..HostHealth::default() };
-        health.insert(node.parse().unwrap(), report);
+        world.host(id - 99).health.guests = Some(report);
     }
-    GuestTable::new(&World::running(3, &[0]).observed, &health)
+    GuestTable::new(&world.observed)
 }
 
 fn fate(config: &str, texts: &[(ReferenceKind, &str)]) -> String {

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 const MOST_RANGES: usize = 8;
 
 /// The IDs, such as `100-104, 200, 201`. The last ones of a long list are only counted.
-#[must_use]
 pub fn guest_ids(ids: &BTreeSet<u32>) -> String {
     let ids: Vec<u32> = ids.iter().copied().collect();
     let mut ranges = ids.chunk_by(|a, b| a + 1 == *b);
@@ -23,7 +22,6 @@ pub fn guest_ids(ids: &BTreeSet<u32>) -> String {
 }
 
 /// `guest 100`, or `guests 100-104, 200`.
-#[must_use]
 pub fn named_guests(ids: &BTreeSet<u32>) -> String {
     let noun = if ids.len() == 1 { "guest" } else { "guests" };
     format!("{noun} {}", guest_ids(ids))

@@ -4,7 +4,7 @@
 //! corosync 3.2 without the restrictions of its default build.
 
 use super::Fitness;
-use crate::change::feature::Feature;
+use crate::situation::join_requirements::Feature;
 
 impl Fitness {
     /// Whether corosync encrypts by default, and refuses to run unencrypted.

@@ -1,16 +1,18 @@
 //! Requirements for a machine that joins a cluster, other than having no cluster and no guests.
 
 mod corosync_build;
+mod feature;
 mod name_resolution;
 mod sshd;
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+pub use feature::Feature;
 pub use name_resolution::{StrayName, stray_names};
 pub use sshd::root_login_refusal;
 
-use crate::change::feature::Feature;
+use crate::change::PROTOCOL_LEVEL;
 
 /// The properties that a machine reports for the join checks, such as versions and name resolution.
 /// A missing value never blocks a join.
@@ -18,8 +20,9 @@ use crate::change::feature::Feature;
 pub struct Fitness {
     /// Version of the agent.
     pub agent_version: Option<String>,
-    /// The features that the agent and corosync list. [`Self::supports`] also covers agents without
-    /// a list.
+    /// The agent's [`PROTOCOL_LEVEL`].
+    pub protocol_level: u32,
+    /// The features that the agent and corosync list.
     pub features: BTreeSet<Feature>,
     /// Version of the corosync package.
     pub corosync_version: Option<String>,
@@ -29,7 +32,7 @@ pub struct Fitness {
     pub name_addresses: Option<BTreeSet<IpAddr>>,
     /// Nothing listens on the SSH port.
     pub lacks_ssh: bool,
-    /// Why sshd refuses root's key. `None`: it accepts the key, or the agent does not report this.
+    /// Why sshd refuses root's key. `None`: it accepts the key.
     pub root_login_refusal: Option<String>,
     /// Names of other nodes that this machine resolves to the wrong address.
     pub stray_names: Vec<StrayName>,
@@ -56,9 +59,17 @@ pub enum Package {
 }
 
 impl Fitness {
+    /// What to assume about a host without a report: an agent of this version, with corosync-qdevice.
+    pub fn assumed() -> Self {
+        Self {
+            protocol_level: PROTOCOL_LEVEL,
+            features: [Feature::Qdevice].into(),
+            ..Self::default()
+        }
+    }
+
     /// Whether the host's own name resolves only to loopback addresses, or not at all. pmxcfs then
     /// exits at startup (pve.md 1.1).
-    #[must_use]
     pub fn is_nameless(&self) -> bool {
         let reported = self.name_addresses.as_ref();
         reported.is_some_and(|reported| reported.iter().all(IpAddr::is_loopback))
@@ -67,7 +78,6 @@ impl Fitness {
     /// Returns the package that prevents two machines from sharing a cluster. corosync 2 and 3 are
     /// incompatible, and a Proxmox VE release only works with the next one, during an upgrade
     /// (duties.md G03).
-    #[must_use]
     pub fn unlike(&self, other: &Self) -> Option<Package> {
         let both = |version: fn(&Self) -> Option<&str>| {
             Some((major(version(self)?)?, major(version(other)?)?))
@@ -82,29 +92,14 @@ impl Fitness {
 
     /// Whether two members run different upstream versions of corosync. corosync does not support a
     /// reload then, even if the difference is small (pve.md 2.6).
-    #[must_use]
     pub fn reloads_apart_from(&self, other: &Self) -> bool {
         let both = self.corosync_version.as_deref().zip(other.corosync_version.as_deref());
         both.is_some_and(|(one, other)| upstream(one) != upstream(other))
     }
 
-    /// Whether the host has a feature.
-    #[must_use]
-    pub fn supports(&self, feature: Feature) -> bool {
-        // This feature is older than the list.
-        let is_implied = feature == Feature::CertificateImport && !self.has_agent_before([0, 1, 0]);
-        is_implied || self.features.contains(&feature)
-    }
-
-    /// Whether the host is known to lack the package corosync-qdevice.
+    /// Whether the host lacks the package corosync-qdevice.
     pub(crate) fn lacks_qdevice_package(&self) -> bool {
-        self.supports(Feature::PackageCheck) && !self.supports(Feature::Qdevice)
-    }
-
-    /// Whether the agent is known to be older than this version.
-    #[must_use]
-    pub fn has_agent_before(&self, version: Release) -> bool {
-        self.agent_version.as_deref().and_then(release).is_some_and(|own| own < version)
+        !self.features.contains(&Feature::Qdevice)
     }
 
     /// The version of pve-cluster, if it is known to ignore `replication` in datacenter.cfg.
@@ -116,7 +111,6 @@ impl Fitness {
     }
 
     /// Whether the clocks of two machines differ by more than [`CLOCKS_DIFFER_SECS`].
-    #[must_use]
     pub fn is_apart_from(&self, other: &Self) -> bool {
         let both = self.clock_ahead_secs.zip(other.clock_ahead_secs);
         both.is_some_and(|(one, other)| one.abs_diff(other) > CLOCKS_DIFFER_SECS)
@@ -125,7 +119,6 @@ impl Fitness {
 
 /// The first address of a host's name that is on none of its interfaces. Agents report neither
 /// loopback nor link-local addresses of interfaces, so those are skipped.
-#[must_use]
 pub fn foreign_address(resolved: &BTreeSet<IpAddr>, own: &[IpAddr]) -> Option<IpAddr> {
     let is_link_local = |address: &IpAddr| match address {
         IpAddr::V4(v4) => v4.is_link_local(),
@@ -137,13 +130,6 @@ pub fn foreign_address(resolved: &BTreeSet<IpAddr>, own: &[IpAddr]) -> Option<Ip
 
 /// A version number: major, minor, patch.
 pub type Release = [u32; 3];
-
-/// Parses a version of the agent.
-fn release(version: &str) -> Option<Release> {
-    let numbers: Vec<u32> =
-        version.split('.').map(|number| number.parse().ok()).collect::<Option<_>>()?;
-    numbers.try_into().ok()
-}
 
 /// The leading numbers of a Debian version, after its epoch.
 fn version_numbers(version: &str) -> Vec<u32> {
@@ -201,19 +187,6 @@ mod tests {
         {
             assert_eq!(own.reloads_apart_from(&versions(other, "")), apart, "{other}");
         }
-    }
-
-    #[test]
-    fn agent_versions_compare_numerically_and_unknown_ones_are_not_older() {
-        let agent = |version: &str| Fitness {
-            agent_version: Some(version.to_owned()),
-            ..Fitness::default()
-        };
-        let older = ["0.9.10", "0.10.1"].map(agent);
-        assert!(older.iter().all(|agent| agent.has_agent_before([0, 10, 2])));
-        let others = ["0.10.2", "1.0.0", "1.0", "built by hand"].map(agent);
-        assert!(!others.iter().any(|agent| agent.has_agent_before([0, 10, 2])));
-        assert!(!Fitness::default().has_agent_before([9, 0, 0]));
     }
 
     #[test]

@@ -3,7 +3,6 @@
 
 /// Checks the output of `sshd -T`. If a setting keeps root out, returns a message that names the
 /// setting and the fix.
-#[must_use]
 pub fn root_login_refusal(effective_config: &str) -> Option<String> {
     let values = |key: &str| {
         let settings = effective_config.lines().filter_map(|line| line.split_once(' '));

@@ -28,7 +28,6 @@ struct Line<'a> {
 }
 
 /// The uses in a file that are not accepted.
-#[must_use]
 pub fn in_file(intent: &Intent, path: &str, text: &str) -> BTreeSet<Use> {
     if harmless::is_ignored(path, text) {
         return BTreeSet::new();
@@ -65,7 +64,6 @@ pub fn in_file(intent: &Intent, path: &str, text: &str) -> BTreeSet<Use> {
 }
 
 /// The uses in a table of the kernel that are not accepted.
-#[must_use]
 pub fn in_kernel(intent: &Intent, table: Table, text: &str) -> BTreeSet<Use> {
     let line = |line: &str| {
         let (place, text) = harmless::kernel_entry(table, line)?;
@@ -117,14 +115,12 @@ fn address_uses(intent: &Intent, lines: &[Line<'_>]) -> BTreeSet<Use> {
 }
 
 /// Whether cluster.fw switches the firewall on.
-#[must_use]
 pub fn has_firewall(cluster_firewall: &str) -> bool {
     cluster_firewall.lines().any(|line| line.replace(' ', "") == "enable:1")
 }
 
 /// Whether the firewall stops admitting a node's former network when the node has moved. By default it
 /// admits the network of the management address, which the alias `local_network` can replace.
-#[must_use]
 pub fn shuts_out(cluster_firewall: &str, AddressMove { from, to, .. }: &AddressMove) -> bool {
     let lines = || cluster_firewall.lines().map(|line| without_comment(line).trim());
     let set = lines().skip_while(|line| !line.eq_ignore_ascii_case("[IPSET management]")).skip(1);

@@ -58,20 +58,17 @@ pub struct Port {
 
 impl Port {
     /// Creates the host interfaces of a simulated agent process.
-    #[must_use]
     pub const fn new(shared: Shared, at: usize, pid: u64) -> Self {
         Self { shared, at, pid, is_boot_check: false, unit_of_boot: None }
     }
 
     /// Marks the simulated process as a boot check, which only copies configurations from other
     /// hosts.
-    #[must_use]
     pub fn for_boot_check(self) -> Self {
         Self { is_boot_check: true, ..self }
     }
 
     /// Bundles the host interfaces in the form that the agent takes.
-    #[must_use]
     pub fn host(&self) -> Host {
         Host::of(&Arc::new(self.clone()))
     }

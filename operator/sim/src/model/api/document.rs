@@ -38,7 +38,6 @@ impl Document {
     }
 
     /// The serialised value.
-    #[must_use]
     pub fn text(&self) -> &[u8] {
         self.0.text.get_or_init(|| serde_json::to_vec(&self.0.value).unwrap_or_default())
     }

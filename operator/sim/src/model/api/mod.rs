@@ -138,7 +138,6 @@ pub struct Write<'a> {
 impl Server {
     /// Returns a notifier that fires when a watched object changes. Each watcher gets its own,
     /// because a shared one wakes tasks in a nondeterministic order.
-    #[must_use]
     pub fn notifier(&mut self, watch: Watch) -> Arc<Notify> {
         self.notifier.retain(|(_, known)| Arc::strong_count(known) > 1);
         let own = Arc::new(Notify::new());
@@ -147,7 +146,6 @@ impl Server {
     }
 
     /// Returns the current version and the objects that changed after `version`, each once.
-    #[must_use]
     pub fn since(&self, version: u64) -> (u64, Vec<(Kind, String)>) {
         let mut changed: Vec<(Kind, String)> = Vec::new();
         let from = self.log.partition_point(|entry| entry.0 <= version);
@@ -160,7 +158,6 @@ impl Server {
     }
 
     /// Returns an object.
-    #[must_use]
     pub fn get(&self, kind: Kind, name: &str) -> Option<&Object> {
         self.objects.get(&(kind, name.to_owned()))
     }
@@ -310,7 +307,6 @@ impl Server {
     }
 
     /// Takes a snapshot of all `PveHost` and `PveChange` objects, and of the hosts' Leases.
-    #[must_use]
     pub fn backup(&self) -> Backup {
         let kept = |((kind, name), _): &(&(Kind, String), &Object)| match kind {
             Kind::Host | Kind::Change => true,
@@ -322,7 +318,6 @@ impl Server {
     }
 
     /// Whether the backup was taken during a change, and a later change has started since.
-    #[must_use]
     pub fn has_overtaken(&self, backup: &Backup) -> bool {
         let has_begun =
             |object: &Object| object.value["status"]["releasedStage"].as_u64() > Some(0);
@@ -355,7 +350,6 @@ impl Server {
     }
 
     /// Returns the last state of a deleted object.
-    #[must_use]
     pub fn last_deleted<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
         T::deserialize(&**self.deleted_objects.get(name)?).ok()
     }

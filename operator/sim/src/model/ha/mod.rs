@@ -41,7 +41,6 @@ pub struct HaDaemons {
 
 impl HaDaemons {
     /// Whether the LRM is running.
-    #[must_use]
     pub const fn has_lrm(&self) -> bool {
         self.lrm.is_some()
     }
@@ -140,7 +139,6 @@ impl World {
     }
 
     /// Whether HA is disarmed, or is being disarmed.
-    #[must_use]
     pub fn is_ha_disarmed(&self, at: usize) -> bool {
         self.hosts[at].db.ha.manager.disarm.is_some()
     }

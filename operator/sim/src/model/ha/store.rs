@@ -146,13 +146,11 @@ impl LrmStatus {
 
 impl HaStore {
     /// Whether a guest is an HA resource.
-    #[must_use]
     pub fn manages(&self, guest: u32) -> bool {
         self.resources.contains(&guest)
     }
 
     /// `ha/resources.cfg`, if there are resources.
-    #[must_use]
     pub fn resources_cfg(&self) -> Option<Vec<u8>> {
         let sections = self.resources.iter().map(|id| format!("vm: {id}\n\tstate started\n"));
         (!self.resources.is_empty()).then(|| sections.collect::<Vec<_>>().join("\n").into_bytes())
@@ -161,7 +159,6 @@ impl HaStore {
 
 impl World {
     /// The HA files as a host reads them. An unmounted /etc/pve is an empty directory.
-    #[must_use]
     pub fn ha_files(&self, at: usize) -> HaFiles {
         let host = &self.hosts[at];
         let now_secs = Some(self.time().as_second());

@@ -104,12 +104,6 @@ fn a_cluster_forms_under_faults() {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn a_cluster_with_an_old_agent_forms_by_single_joins() {
-    assert_events(with_features("old-agents", 3), &["old agent"]);
-}
-
-#[test]
-#[ignore = "runs with cargo xtask test --all"]
 fn a_node_name_is_mistyped() {
     assert_events(with_features("typos", 4), &["node name mistyped"]);
 }

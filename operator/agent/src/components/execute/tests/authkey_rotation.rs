@@ -1,6 +1,6 @@
 //! Authkey rotation on a single host, whose corosync reads the key at every reload.
 
-use pvecm_core::node::verify::AuthkeyProof;
+use pvecm_core::kinds::authkey::host::AuthkeyProof;
 
 use super::*;
 use crate::ports::Corosync;

@@ -1,7 +1,7 @@
 //! Writing datacenter.cfg and rolling it back.
 
 use pvecm_core::ids::Digest;
-use pvecm_core::node::datacenter::{checks, which};
+use pvecm_core::kinds::datacenter::host::{checks, which};
 use pvecm_core::pve::datacenter::{DatacenterWrite, Traffic, Transfer, TransferType};
 
 use super::*;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pvecm_core::node::removal::check_removed_nodes_stopped;
+use pvecm_core::kinds::remove::host::check_removed_nodes_stopped;
 use pvecm_core::pve::references::ReferenceKind;
 
 use super::*;

@@ -2,8 +2,8 @@
 
 use pvecm_core::change::{Probe, RepairAction};
 use pvecm_core::ids::Digest;
+use pvecm_core::kinds::reunite::host::has_regained_quorum;
 use pvecm_core::node::boot_check::Held;
-use pvecm_core::node::reunion::has_regained_quorum;
 use pvecm_core::node::state::HostState;
 
 use super::*;

@@ -193,7 +193,7 @@ async fn argo_cd_and_flux_go_by_each_reason_of_a_hold_and_by_unknown_health() {
         merge(condition, json!({"status": status, "reason": reason}));
         (argo_cd(&cluster).0, flux.status(&cluster))
     };
-    let reasons = reason::PAGES.iter().chain(Cause::PAGES).map(|page| page.reason);
+    let reasons = reason::PAGES.iter().chain(Cause::all().map(Cause::page)).map(|page| page.reason);
     for reason in reasons {
         let waits = pvecm_core::reason::is_hold(reason) || reason == reason::WAITING_FOR_APPROVAL;
         let expected = if waits { "Suspended" } else { "Degraded" };

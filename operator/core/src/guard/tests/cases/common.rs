@@ -57,14 +57,14 @@ fn keys() -> Vec<Case> {
     vec![
         case(guard, "KeyWouldBeLost", adding(), |_, stages| replace(stages, "debug: off", "")),
         // The change would wait for approval, but its summary does not name the key.
-        case(guard, "`nodelist.node[3].rack`", labelled, |_, stages| {
+        case(guard, "nodelist.node[3].rack", labelled, |_, stages| {
             replace(stages, "rack: 4", "");
         }),
-        case(guard, "`quorum.device.net.tls`", suspending.clone(), |_, stages| {
+        case(guard, "quorum.device.net.tls", suspending.clone(), |_, stages| {
             replace(stages, "tls: required", "tls: on");
         }),
         // The key returns with the QDevice, but not if the change ends before.
-        case(guard, "`quorum.device.net.port`", suspending, |_, stages| {
+        case(guard, "quorum.device.net.port", suspending, |_, stages| {
             replace(&mut stages[1..2], "port: 5404", "");
         }),
     ]

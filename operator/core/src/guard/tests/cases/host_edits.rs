@@ -14,7 +14,6 @@ fn first_change(case: host_edits::Case) -> Proposal {
         plan: case.changes().unwrap().remove(0),
         world: case.world,
         setup: case.setup,
-        health: [].into(),
         symptoms: None,
     }
 }

@@ -7,7 +7,6 @@ use crate::guard::tests::qdevice::{changing, coming};
 use crate::guard::tests::recovery::lost;
 use crate::guard::tests::removal::{cleaning, dead, leaving};
 use crate::guard::tests::separation::separating;
-use crate::plan::tests::formation::new_hosts;
 use crate::plan::tests::guest_import::importing;
 use crate::plan::tests::recovery::bereft;
 use crate::plan::tests::world::{World, host, id};
@@ -24,7 +23,7 @@ fn tombstone(node_id: u32) -> Tombstone {
 
 fn joins() -> Vec<Case> {
     vec![
-        case("check_formation", "FormationUnsafe", new_hosts(3), |_, stages| {
+        case("check_formation", "FormationUnsafe", World::new(3), |_, stages| {
             stages.remove(0);
         }),
         case("check_guest_import", "ImportUnsafe", importing(), |world, _| {

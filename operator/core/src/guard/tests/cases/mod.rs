@@ -15,11 +15,10 @@ use crate::guard::Refusal;
 use crate::guard::prove::{guards_at, guards_for, prove};
 use crate::kinds::common::guard::input::GuardInput;
 use crate::kinds::definition::Guard;
-use crate::plan::tests::lost_writes::Reports;
 use crate::plan::tests::world::World;
 use crate::plan::tests::{advice, causes};
-use crate::plan::{Blocker, Symptoms, propose};
-use crate::reason::{Cause, Veto};
+use crate::plan::{Symptoms, propose};
+use crate::reason::Cause;
 use crate::situation::Situation;
 use crate::situation::host_setup::HostSetup;
 
@@ -31,40 +30,33 @@ pub(crate) struct Proposal {
     pub world: World,
     setup: HostSetup,
     symptoms: Option<Symptoms>,
-    health: Reports,
     plan: Plan<Proposed>,
 }
 
 impl From<World> for Proposal {
     fn from(world: World) -> Self {
-        Self {
-            plan: proposed(&world),
-            world,
-            setup: HostSetup::default(),
-            symptoms: None,
-            health: Reports::new(),
-        }
+        Self { plan: proposed(&world), world, setup: HostSetup::default(), symptoms: None }
     }
 }
 
 impl Proposal {
     pub fn situation(&self) -> Situation<'_> {
-        let Self { setup, symptoms, health, .. } = self;
-        Situation { setup, health, symptoms: symptoms.as_ref(), ..self.world.situation() }
+        let Self { setup, symptoms, .. } = self;
+        Situation { setup, symptoms: symptoms.as_ref(), ..self.world.situation() }
     }
 
-    fn run_all_guards(&self) -> Result<(), Veto> {
+    fn run_all_guards(&self) -> Result<(), Refusal> {
         prove(self.plan.clone(), self.situation()).map(drop)
     }
 
     /// Returns the refusal of one guard, or else why there is none.
-    fn refusal_of(&self, name: &str) -> Result<Veto, String> {
+    fn refusal_of(&self, name: &str) -> Result<Refusal, String> {
         let target = self.situation().target();
         let situation = self.situation().with_spec(&target);
         let leaving = situation.leaving();
         let input = match GuardInput::read(&self.plan, situation, &leaving) {
             Ok(input) => input,
-            Err(refusal) if name == BEFORE_GUARDS => return Ok(refusal.into()),
+            Err(refusal) if name == BEFORE_GUARDS => return Ok(refusal),
             Err(refusal) => return Err(format!("refused before any guard runs: {refusal:?}")),
         };
         let named = guards_for(&self.plan.stages).find(|guard| guard.name() == name);
@@ -95,7 +87,7 @@ fn case(
 }
 
 impl Case {
-    fn run(self) -> Result<Veto, String> {
+    fn run(self) -> Result<Refusal, String> {
         let mut proposal = self.proposal;
         if let Err(refusal) = proposal.run_all_guards() {
             return Err(format!("the plan is refused even without the fault: {refusal:?}"));
@@ -127,7 +119,7 @@ pub(crate) fn valid_proposals() -> impl Iterator<Item = Proposal> {
     let mut seen = BTreeSet::new();
     let is_new = move |it: &Proposal| seen.insert((it.plan.summary.clone(), it.plan.stages.len()));
     // A few cases have a handmade plan for a spec that the planner refuses.
-    let is_planned = |it: &Proposal| propose(it.situation()).planned.plan.is_some();
+    let is_planned = |it: &Proposal| propose(it.situation()).plan.is_some();
     all_cases().map(|case| case.proposal).filter(is_planned).filter(is_new)
 }
 
@@ -165,12 +157,12 @@ fn every_guard_has_a_case() {
 #[test]
 fn every_blocker_refusal_and_cause_is_triggered_by_a_case() {
     let mut triggered = advice::triggered_pages();
-    triggered.extend(all_cases().filter_map(|case| case.run().ok()).map(|veto| veto.cause.page()));
+    triggered.extend(all_cases().filter_map(|case| case.run().ok()).map(|it| it.cause().page()));
     let obstacles = causes::STATES.iter().filter_map(|(_, state)| state());
     triggered.extend(obstacles.map(|obstacle| obstacle.cause.page()));
-    triggered.extend(causes::OF_THE_OPERATOR.iter().map(Cause::page));
+    triggered.extend(causes::OF_THE_OPERATOR.map(Cause::page));
 
-    let pages = Blocker::PAGES.iter().chain(Refusal::PAGES).chain(Cause::PAGES);
+    let pages = Cause::all().map(Cause::page);
     let missing: Vec<_> =
         pages.filter(|page| !triggered.contains(page)).map(|page| page.reason).collect();
     assert!(missing.is_empty(), "add a case here or a state in plan/tests/causes.rs: {missing:?}");

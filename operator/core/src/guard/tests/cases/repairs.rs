@@ -1,11 +1,10 @@
 //! The guards of the repairs. Each replaces the guards that its repair waives.
 
 use super::{Case, Proposal, Table, case, replace};
-use crate::change::feature::Feature;
 use crate::change::{Action, RepairAction, Risk, Stage};
 use crate::health::Code;
 use crate::ids::ConfigVersion;
-use crate::plan::tests::lost_writes::{Reports, after_a_merge};
+use crate::plan::tests::lost_writes::after_a_merge;
 use crate::plan::tests::rejoin::with_other_key;
 use crate::plan::tests::repairs::{renumbered, symptoms};
 use crate::plan::tests::rescue::{adding, cut};
@@ -21,15 +20,9 @@ use crate::situation::host_setup::HostSetup;
 pub(super) const TABLES: &[Table] = &[corosync, reunite, detach, pmxcfs, trust, files];
 
 fn repair(world: World, symptoms: &Symptoms) -> Proposal {
-    repair_with(world, symptoms, Reports::new())
-}
-
-fn repair_with(world: World, symptoms: &Symptoms, health: Reports) -> Proposal {
-    let planned =
-        propose(Situation { symptoms: Some(symptoms), health: &health, ..world.situation() })
-            .planned;
+    let planned = propose(Situation { symptoms: Some(symptoms), ..world.situation() });
     let plan = planned.plan.expect(&planned.report.sentence);
-    Proposal { plan, world, setup: HostSetup::default(), symptoms: Some(symptoms.clone()), health }
+    Proposal { plan, world, setup: HostSetup::default(), symptoms: Some(symptoms.clone()) }
 }
 
 fn assign(stage: &mut Stage, number: u32, action: RepairAction) {
@@ -59,9 +52,10 @@ fn reuniting() -> Proposal {
 
 /// n1 has a guest that n2 lacks, but n2 has written nothing since they lost contact.
 fn reuniting_with_a_new_guest() -> Proposal {
-    let mut found = symptoms(Code::AddressMissing, &["n1", "n2", "n3"]);
-    found.newest_guests = [(host(1), [(101, 9)].into()), (host(2), [].into())].into();
-    repair(renumbered(), &found)
+    let mut world = renumbered();
+    world.host(1).health.newest_guests = Some([(101, 9)].into());
+    world.host(2).health.newest_guests = Some([].into());
+    repair(world, &symptoms(Code::AddressMissing, &["n1", "n2", "n3"]))
 }
 
 fn reunite() -> Vec<Case> {
@@ -155,9 +149,6 @@ fn detach() -> Vec<Case> {
 /// n3 of five nodes replaces its damaged database.
 fn replacing() -> Proposal {
     let mut world = World::running(5, &[0]);
-    for view in world.observed.hosts.values_mut() {
-        view.fitness.features.extend(Feature::ALL);
-    }
     (world.host(3).pmxcfs_file, world.host(3).pmxcfs_writable) = (None, false);
     repair(world, &symptoms(Code::DatabaseDamaged, &["n3"]))
 }
@@ -231,7 +222,7 @@ fn settle(stages: &mut [Stage], letters: [&str; 3]) {
 
 fn files() -> Vec<Case> {
     const GUARD: &str = "check_restored_files";
-    let restoring = || repair_with(cluster(), &Symptoms::default(), after_a_merge());
+    let restoring = || repair(cluster().reporting(&after_a_merge()), &Symptoms::default());
     vec![
         case(GUARD, "does not write to the cluster", restoring(), |world, _| {
             world.host(2).quorate = false;

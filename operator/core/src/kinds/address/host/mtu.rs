@@ -8,9 +8,7 @@ use crate::ids::LinkNumber;
 use crate::net::host_files::NetworkFiles;
 
 /// Why an interface cannot get an MTU.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum MtuRefusal {
     #[error(
         "{vlan} cannot have the MTU {bytes}, because its parent {parent} has {most}; raise the MTU of \

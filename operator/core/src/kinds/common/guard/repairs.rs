@@ -5,8 +5,8 @@ use super::input::{GuardInput, ParsedConfig, Step};
 use crate::change::{Action, RepairAction, Risk};
 use crate::conf::Node;
 use crate::ids::HostName;
+use crate::reason::Cause;
 use crate::reason::refusal::Refusal;
-use crate::reason::{Cause, Veto};
 use crate::situation::observed::{Claim, HostView};
 
 /// Checks what most repairs share, and returns the configuration that they start from.
@@ -55,9 +55,9 @@ pub(crate) fn first_fault(host: &HostName, faults: &[(bool, &'static str)]) -> R
 pub(crate) fn first_cause(
     host: &HostName,
     faults: &[(bool, Cause, &'static str)],
-) -> Result<(), Veto> {
+) -> Result<(), Refusal> {
     match faults.iter().find(|(is_so, ..)| *is_so) {
-        Some(&(_, cause, why)) => Err(Veto::of_host(cause, host, why)),
+        Some(&(_, cause, why)) => Err(Refusal::of_host(cause, host, why)),
         None => Ok(()),
     }
 }

@@ -6,7 +6,7 @@ use super::input::{GuardInput, ParsedConfig, Step};
 use crate::change::dropped_keys::dropped_keys;
 use crate::conf::QUICK_MILLIS;
 use crate::conf::entries::{Entry, Owner, entries};
-use crate::reason::Veto;
+use crate::reason::refusal::Refusal;
 
 /// The guards on quorum decide when these may go.
 const QUORUM_OPTIONS: [&str; 3] =
@@ -14,7 +14,7 @@ const QUORUM_OPTIONS: [&str; 3] =
 
 /// Prevents the silent loss of a setting, such as the tie breaker that decides which site survives
 /// a split. Every stage is checked, because a change can end after any of them.
-pub(crate) fn check_no_key_lost(case: &GuardInput<'_>) -> Result<(), Veto> {
+pub(crate) fn check_no_key_lost(case: &GuardInput<'_>) -> Result<(), Refusal> {
     let (Some(parent), Some(last)) = (&case.parent, case.steps.last()) else { return Ok(()) };
     let before = entries(&parent.document);
     let in_the_end = entries(&last.config.document);
@@ -32,7 +32,7 @@ pub(crate) fn check_no_key_lost(case: &GuardInput<'_>) -> Result<(), Veto> {
                     || is_requested(case, parent, step, entry)
             };
             if !returns && !may_go {
-                return Err(Veto::of_lost_key(step.number, &entry.key));
+                return Err(Refusal::KeyWouldBeLost { stage: step.number, key: entry.key.clone() });
             }
         }
     }

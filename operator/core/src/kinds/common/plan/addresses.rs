@@ -12,7 +12,7 @@ use ipnet::IpNet;
 use super::baseline::{Member, is_away_and_disconnected};
 use crate::conf::Config;
 use crate::ids::{LinkNumber, NodeId, NodeName};
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 use crate::situation::problem::listed;
@@ -36,7 +36,7 @@ pub fn wanted(
     }
     let Some(network) = network(desired, link) else {
         let message = format!("the spec gives {} no address on link {link}", node.name);
-        return Obstacle::stop(Blocker::AddressMissing, message);
+        return Obstacle::stop(Cause::AddressMissing, message);
     };
     let found: Vec<_> = view.addresses_in(network).map(|ip| ip.to_string()).collect();
     match found.as_slice() {
@@ -47,14 +47,14 @@ pub fn wanted(
                 "{host} is away and had no address in {network}, the network of link {link}, in \
                  its last report; {STEP} to its future address"
             );
-            Err(Obstacle::new(Blocker::AddressMissing, message).cured_by([cure]))
+            Err(Obstacle::new(Cause::AddressMissing, message).cured_by([cure]))
         }
         [] => Obstacle::stop(
-            Blocker::AddressMissing,
+            Cause::AddressMissing,
             format!("{host} has no address in {network}, the network of link {link}"),
         ),
         several => Obstacle::stop(
-            Blocker::AddressAmbiguous,
+            Cause::AddressAmbiguous,
             format!(
                 "{host} has several addresses in {network}, the network of link {link}: {}",
                 several.join(", ")
@@ -78,7 +78,7 @@ pub fn wanted_by_all<'a>(
         match address.and_then(|address| owners.take(member, &address).map(|()| address)) {
             Ok(address) => _ = found.insert(id, address),
             Err(fault)
-                if fault.cause == Blocker::AddressMissing.into()
+                if fault.cause == Cause::AddressMissing
                     && fault.cures.is_empty()
                     && network(desired, link).is_some() =>
             {
@@ -94,7 +94,7 @@ pub fn wanted_by_all<'a>(
             "{} {verb} no address in {network}, the network of link {link}; configure one, or {STEP}",
             listed(&lacking)
         );
-        Obstacle::new(Blocker::AddressMissing, message).cured_by([cure])
+        Obstacle::new(Cause::AddressMissing, message).cured_by([cure])
     });
     missing.into_iter().chain(faults).reduce(Obstacle::along_with).map_or(Ok(found), Err)
 }
@@ -106,7 +106,7 @@ pub fn is_on_host(member: Member<'_>, link: LinkNumber, address: &str) -> Result
     let here = |ip: IpAddr| view.addresses.iter().any(|net| net.addr() == ip);
     match address.parse::<IpAddr>() {
         Ok(ip) if !here(ip) && !is_away_and_disconnected(view) => Obstacle::stop(
-            Blocker::AddressNotOnHost,
+            Cause::AddressNotOnHost,
             format!("{} has no interface with the address {address} for link {link}", node.host),
         ),
         Ok(_) | Err(_) => Ok(()),
@@ -145,7 +145,7 @@ impl Owners {
         let name = &member.node.name;
         match self.0.insert(normalized(address), name.clone()) {
             Some(other) if other != *name => Obstacle::stop(
-                Blocker::AddressTaken,
+                Cause::AddressTaken,
                 format!("{name} and {other} would both have the address {address}"),
             ),
             Some(_) | None => Ok(()),

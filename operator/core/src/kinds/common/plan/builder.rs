@@ -23,8 +23,8 @@ use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
 use crate::net::link_quality::Limits;
 use crate::pve::datacenter::DatacenterWrite;
 use crate::pve::references::{Reference, ReferenceKind};
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredLink};
 use crate::situation::observed::ObservedCluster;
@@ -36,7 +36,7 @@ pub(crate) fn first_free(observed: &ObservedCluster) -> Result<ConfigVersion, Ob
     if highest.0 > u64::MAX - ROOM {
         let message =
             format!("a host has config_version {highest}, which is too high to increment");
-        return Obstacle::stop(Blocker::VersionExhausted, message);
+        return Obstacle::stop(Cause::VersionExhausted, message);
     }
     Ok(highest.next())
 }
@@ -524,14 +524,14 @@ fn items(references: &BTreeSet<Reference>) -> Vec<String> {
 pub(crate) fn conf_text(version: ConfigVersion, document: &Document) -> Result<ConfText, Obstacle> {
     let text = String::from_utf8(document.to_bytes()).map_err(|error| {
         let message = format!("the current corosync.conf is not valid UTF-8: {error}");
-        Obstacle::new(Blocker::ConfigNotUnderstood, message)
+        Obstacle::new(Cause::ConfigNotUnderstood, message)
     })?;
     Ok(ConfText::new(version, text))
 }
 
 pub(crate) fn not_editable(error: &EditError) -> Obstacle {
     let message = format!("the current corosync.conf cannot be edited: {error}");
-    Obstacle::new(Blocker::ConfigNotUnderstood, message)
+    Obstacle::new(Cause::ConfigNotUnderstood, message)
 }
 
 /// Returns the quality limits that the spec sets for each link. A temporary link gets the limits of

@@ -8,7 +8,6 @@ use crate::change::{Action, HostAction, HostEdit, Risk};
 use crate::ids::HostName;
 use crate::net::host_files::Settings;
 use crate::reason::{Cause, Cure, Obstacle, STEP};
-use crate::situation::host_setup::HostSetup;
 use crate::situation::problem::listed;
 
 /// pve-cluster may need 10 s to stop, and `pvecm updatecerts` 80 s.
@@ -17,12 +16,8 @@ const RESTART_SECS: u32 = 120;
 const EDIT_SECS: u32 = 30;
 
 /// Returns the settings of a host that has to edit them.
-pub(crate) fn allowing<'a>(
-    setup: &'a HostSetup,
-    member: Member<'_>,
-) -> Result<&'a Settings, Obstacle> {
-    let host = &member.node.host;
-    setup.settings.get(host).ok_or_else(|| edits_not_allowed(&[host]))
+pub(crate) fn allowing(member: Member<'_>) -> Result<&Settings, Obstacle> {
+    member.view.settings.as_ref().ok_or_else(|| edits_not_allowed(&[&member.node.host]))
 }
 
 pub(crate) fn edits_not_allowed(hosts: &[&HostName]) -> Obstacle {
@@ -59,10 +54,7 @@ pub(crate) fn on_all_members<'a>(
     builder: &PlanBuilder<'a>,
     edit: &HostEdit,
 ) -> Vec<(&'a HostName, HostEdit)> {
-    let setup = builder.context().situation.setup;
-    let hosts = builder.context().baseline.up().map(|(_, member)| &member.node.host);
-    hosts
-        .filter(|host| setup.settings.contains_key(*host))
-        .map(|host| (host, edit.clone()))
-        .collect()
+    let members = builder.context().baseline.up().map(|(_, member)| member);
+    let allowing = members.filter(|member| member.view.settings.is_some());
+    allowing.map(|member| (&member.node.host, edit.clone())).collect()
 }

@@ -10,7 +10,6 @@ use crate::situation::desired::DesiredCluster;
 pub type ManagedKeys = BTreeMap<String, Option<String>>;
 
 /// Whether the spec manages a key.
-#[must_use]
 pub fn is_managed(desired: &DesiredCluster, key: &str) -> bool {
     if let Some((link, option)) = inside(key, "totem.interface[") {
         let link = link.parse::<u32>().ok().and_then(|link| LinkNumber::try_from(link).ok());

@@ -8,7 +8,7 @@ use super::baseline::Member;
 use super::{addresses, baseline};
 use crate::conf::Config;
 use crate::ids::LinkNumber;
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Cure, Obstacle, STEP};
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::observed::ObservedCluster;
@@ -22,12 +22,11 @@ pub fn foreign_address(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
          other nodes use it to reach the host: correct /etc/hosts there, then {STEP}",
         view.hostname, node.host
     );
-    Some(Obstacle::new(Blocker::NameNotResolved, message).cured_by([cure]))
+    Some(Obstacle::new(Cause::NameNotResolved, message).cured_by([cure]))
 }
 
 /// Warns of each link that the spec takes away from the addresses that the members' names resolve
 /// to. The old network is usually switched off afterwards, and corosync would not notice.
-#[must_use]
 pub fn name_warnings(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<String> {
     let file = observed.file_in_force().and_then(|file| file.text.as_deref());
     let members = desired.nodes.iter().filter_map(|node| {

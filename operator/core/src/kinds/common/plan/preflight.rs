@@ -7,11 +7,10 @@ use std::net::IpAddr;
 use super::baseline;
 use super::baseline::{Baseline, Member};
 use super::name_resolution::foreign_address;
-use crate::change::{Plan, Proposed, Stage};
+use crate::change::{PROTOCOL_LEVEL, Plan, Proposed, Stage};
 use crate::ids::{HostName, NodeId};
 use crate::pve::ha::HaState;
 use crate::pve::inventory::InventoryState;
-use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Cure, Field, Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
@@ -86,36 +85,39 @@ pub fn refuse_mixed(baseline: &Baseline<'_>, plan: &Plan<Proposed>) -> Result<()
         describe(first),
         describe(other)
     );
-    Obstacle::stop(Blocker::VersionsDiffer, message)
+    Obstacle::stop(Cause::VersionsDiffer, message)
 }
 
-/// Refuses a plan that needs a feature which an agent lacks. That agent could not parse the change
-/// at all.
+/// Refuses a plan for a host whose agent has another protocol level. That agent may not parse the change.
 pub fn refuse_old_agents(
     observed: &ObservedCluster,
     plan: &Plan<Proposed>,
 ) -> Result<(), Obstacle> {
-    for feature in plan.stages.iter().flat_map(Stage::features) {
-        let old: Vec<_> = observed
-            .hosts
-            .iter()
-            .filter(|(host, view)| plan.concerns(host) && !view.fitness.supports(feature))
-            .map(|(host, view)| {
-                format!("{host} ({})", view.fitness.agent_version.as_deref().unwrap_or("unknown"))
-            })
-            .collect();
-        if !old.is_empty() {
-            let message = format!(
-                "{}: requires the agent feature {} on every host; upgrade the CRDs if they are \
-                 older than pvecm-operator, and pvecm-agent on {}",
-                plan.summary,
-                feature.name(),
-                old.join(", ")
-            );
-            return Obstacle::stop(Blocker::AgentTooOld, message);
-        }
+    let hosts = observed.hosts.iter().filter(|(host, _)| plan.concerns(host));
+    let (older, newer): (Vec<_>, Vec<_>) = hosts
+        .filter(|(_, view)| view.fitness.protocol_level != PROTOCOL_LEVEL)
+        .partition(|(_, view)| view.fitness.protocol_level < PROTOCOL_LEVEL);
+    let listed = |hosts: &[(&HostName, &HostView)]| {
+        let version = |view: &HostView| view.fitness.agent_version.clone();
+        let named = hosts.iter().map(|(host, view)| {
+            format!("{host} ({})", version(view).as_deref().unwrap_or("unknown"))
+        });
+        named.collect::<Vec<_>>().join(", ")
+    };
+    let summary = &plan.summary;
+    if !older.is_empty() {
+        let message = format!("{summary}: pvecm-agent is too old on {}; {STEP}", listed(&older));
+        let upgrade = Means::command("host upgrade");
+        return Err(Obstacle::new(Cause::AgentTooOld, message).cured_by([upgrade]));
     }
-    Ok(())
+    if newer.is_empty() {
+        return Ok(());
+    }
+    let message = format!(
+        "{summary}: pvecm-agent is newer than pvecm-operator on {}; upgrade pvecm-operator",
+        listed(&newer)
+    );
+    Obstacle::stop(Cause::VersionsDiffer, message)
 }
 
 /// Returns warnings about running members that fail the join requirements. They block nothing.
@@ -190,7 +192,7 @@ pub fn refuse_deleted(node: &DesiredNode, situation: Situation<'_>) -> Result<()
          has it; {STEP}",
         node.name
     );
-    Err(Obstacle::new(Blocker::HostNotConnected, message).cured_by([cure]))
+    Err(Obstacle::new(Cause::HostNotConnected, message).cured_by([cure]))
 }
 
 /// The host must not have any cluster state.
@@ -205,7 +207,7 @@ fn has_no_cluster(joiner: &Member<'_>) -> Option<Obstacle> {
         "it already has a corosync.conf"
     };
     let message = format!("{} cannot join: {what}", node.host);
-    Some(Obstacle::new(Blocker::HostNotEmpty, message))
+    Some(Obstacle::new(Cause::HostNotEmpty, message))
 }
 
 /// A joiner must have no guests unless it imports them, because its configuration database is
@@ -217,7 +219,7 @@ fn has_no_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
             "{0} cannot join: its /etc/pve is not writable and may hide guests; {STEP}",
             node.host
         );
-        return Some(Obstacle::new(Blocker::ReadOnly, message).cured_by([cure]));
+        return Some(Obstacle::new(Cause::ReadOnly, message).cured_by([cure]));
     }
     let Some(inventory) = view.inventory() else { return Some(guests_unknown(&node.host, view)) };
     if inventory.guests.is_empty() || view.import.is_requested {
@@ -229,7 +231,7 @@ fn has_no_guests(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let cure = Field::of_host(host, "importGuests").set(true);
     let message =
         format!("{host} cannot join while it has guests: {guests} (to keep them, {STEP})");
-    Some(Obstacle::new(Blocker::GuestsOnJoiner, message).cured_by([cure]))
+    Some(Obstacle::new(Cause::GuestsOnJoiner, message).cured_by([cure]))
 }
 
 /// The obstacle for a host whose database would be replaced while its guests are unknown.
@@ -241,7 +243,7 @@ pub fn guests_unknown(host: &HostName, view: &HostView) -> Obstacle {
     };
     let cure = Cure::run_on([host], format!("systemctl {verb} pve-cluster"));
     let message = format!("the guests of {host} are unknown because {cause} there; {STEP}");
-    Obstacle::new(Blocker::GuestsUnknown, message).cured_by([cure])
+    Obstacle::new(Cause::GuestsUnknown, message).cured_by([cure])
 }
 
 /// The host's name must resolve to an address other than loopback.
@@ -256,7 +258,7 @@ fn name_resolves(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
          host in /etc/hosts there",
         view.hostname, node.host
     );
-    Some(Obstacle::new(Blocker::NameNotResolved, message))
+    Some(Obstacle::new(Cause::NameNotResolved, message))
 }
 
 /// Cluster nodes reach each other by SSH on port 22 (duties.md G05).
@@ -268,14 +270,14 @@ fn has_ssh(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let cure = Cure::run_on([host], "systemctl enable --now ssh");
     let message =
         format!("nothing listens on port 22 of {host}, but cluster nodes need SSH; {STEP}");
-    Some(Obstacle::new(Blocker::SshMissing, message).cured_by([cure]))
+    Some(Obstacle::new(Cause::SshMissing, message).cured_by([cure]))
 }
 
 /// `pvecm` rewrites `sshd_config` to let root in. The operator does not weaken a host's security
 /// settings, and refuses.
 fn accepts_root(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
     let refusal = view.fitness.root_login_refusal.as_ref()?;
-    Some(Obstacle::new(Blocker::RootLoginRefused, format!("on {}, {refusal}", node.host)))
+    Some(Obstacle::new(Cause::RootLoginRefused, format!("on {}, {refusal}", node.host)))
 }
 
 /// HA must be idle. A standalone host renews its HA lock with a counter that differs from the
@@ -290,7 +292,7 @@ fn is_idle(Member { node, view }: &Member<'_>) -> Option<Obstacle> {
         "{host} cannot join while its HA watchdog is active; {STEP}, and start both again after the \
          change"
     );
-    Some(Obstacle::new(Blocker::HaNotIdle, message).cured_by([cure]))
+    Some(Obstacle::new(Cause::HaNotIdle, message).cured_by([cure]))
 }
 
 fn versions_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle> {
@@ -310,7 +312,7 @@ fn versions_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle>
     let joiner = describe(joiner);
     let member = describe(member);
     let message = format!("{joiner} and {member}, which are incompatible; upgrade the older one");
-    Some(Obstacle::new(Blocker::VersionsDiffer, message))
+    Some(Obstacle::new(Cause::VersionsDiffer, message))
 }
 
 fn clocks_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle> {
@@ -322,7 +324,7 @@ fn clocks_differ(joiner: &Member<'_>, member: &Member<'_>) -> Option<Obstacle> {
          clock and use the same time servers on both",
         joiner.node.host, member.node.host
     );
-    Some(Obstacle::new(Blocker::ClocksDiffer, message))
+    Some(Obstacle::new(Cause::ClocksDiffer, message))
 }
 
 /// Returns the node's ID: the one in the spec, or else the lowest that is neither used nor
@@ -341,11 +343,11 @@ pub fn node_id(
                 "node ID {specified} for {} is in use or belonged to a removed node; {STEP} to get a free ID",
                 node.name
             );
-            return Err(Obstacle::new(Blocker::NodeIdTaken, message).cured_by([cure]));
+            return Err(Obstacle::new(Cause::NodeIdTaken, message).cured_by([cure]));
         }
         return Ok(specified);
     }
     let free = |id: &NodeId| !taken.contains(id) && !reserved.contains(id);
     let lowest = (1..=u32::from(u16::MAX)).filter_map(|id| NodeId::try_from(id).ok()).find(free);
-    lowest.ok_or_else(|| Obstacle::new(Blocker::NodeIdTaken, "there is no free node ID"))
+    lowest.ok_or_else(|| Obstacle::new(Cause::NodeIdTaken, "there is no free node ID"))
 }

@@ -11,8 +11,8 @@ use super::qdevice_takeover;
 use crate::change::Probe;
 use crate::conf::quorum::{expected, is_quorate, needed_by};
 use crate::conf::{Document, SectionPath, edit};
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::observed::{HostView, ObservedCluster};
 
@@ -76,7 +76,7 @@ fn refuse_except(
         return Ok(());
     }
     let cure = is_unmanaged.then(|| qdevice_takeover::cure(&baseline.config));
-    Err(Obstacle::new(Blocker::QuorumOptionsNotSupported, reasons.join("; also, ")).cured_by(cure))
+    Err(Obstacle::new(Cause::QuorumOptionsNotSupported, reasons.join("; also, ")).cured_by(cure))
 }
 
 /// Adds a stage that removes `two_node`, `wait_for_all` and `expected_votes`, if the configuration
@@ -126,7 +126,7 @@ fn refuse_loss_of_quorum(builder: &PlanBuilder<'_>, options: &str) -> Result<(),
             "without {options}, the running nodes would have only {present} of {listed} votes; \
              {advice}"
         );
-        return Obstacle::stop(Blocker::QuorumOptionsNotSupported, message);
+        return Obstacle::stop(Cause::QuorumOptionsNotSupported, message);
     }
     let configured = config.quorum.expected_votes.map_or(listed, u64::from);
     if present < needed_by(running.len(), configured, config.quorum.two_node) {
@@ -134,7 +134,7 @@ fn refuse_loss_of_quorum(builder: &PlanBuilder<'_>, options: &str) -> Result<(),
             "with `expected_votes: {configured}` and {present} votes present, a rollback would \
              lose quorum; remove the key from /etc/pve/corosync.conf, and raise `config_version`"
         );
-        return Obstacle::stop(Blocker::QuorumOptionsNotSupported, message);
+        return Obstacle::stop(Cause::QuorumOptionsNotSupported, message);
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::baseline::{Baseline, Member, MemberState};
 use crate::conf::{Cipher, Hash, TRANSPORT, Transport};
 use crate::ids::LinkNumber;
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Cure, Field, Obstacle, STEP};
 use crate::situation::desired::DesiredCluster;
 
@@ -60,7 +60,7 @@ pub fn refuse_unsupported(
             Some(Member { node, .. }) => {
                 let host = &node.host;
                 let message = format!("{host} has no authkey, or has not reported it yet");
-                Obstacle::stop(Blocker::AuthkeyUnknown, message)
+                Obstacle::stop(Cause::AuthkeyUnknown, message)
             }
             None => Ok(()),
         };
@@ -100,7 +100,7 @@ pub fn refuse_forming(desired: &DesiredCluster) -> Result<(), Obstacle> {
 
 /// The obstacle of a spec that udp or udpu cannot meet. `message` has the place of the cure.
 pub fn refuse<T>(cure: Cure, message: String) -> Result<T, Obstacle> {
-    Err(Obstacle::new(Blocker::OldTransport, message).cured_by([cure]))
+    Err(Obstacle::new(Cause::OldTransport, message).cured_by([cure]))
 }
 
 /// The edit that moves a cluster to knet.

@@ -7,8 +7,8 @@ use super::builder::PlanBuilder;
 use crate::conf::edit;
 use crate::conf::quorum::{Votes, expected, is_quorate};
 use crate::ids::NodeId;
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 
 /// The reason for changing a single vote.
 #[derive(Debug, Clone, Copy)]
@@ -31,7 +31,7 @@ pub(crate) fn step(
     step: Step,
 ) -> Result<(), Obstacle> {
     let Some(node) = id.and_then(|id| builder.config().node(id)) else {
-        return Obstacle::stop(Blocker::NoVotes, "there is no member to give a vote to");
+        return Obstacle::stop(Cause::NoVotes, "there is no member to give a vote to");
     };
     let id = node.id;
     let name = node.name.clone();

@@ -19,8 +19,8 @@ use crate::kinds::common::plan::baseline::Baseline;
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::managed_keys::{ManagedKeys, node_key};
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 
@@ -255,7 +255,7 @@ fn split(goal: Goal, baseline: &Baseline<'_>) -> Result<Split, Obstacle> {
             "cannot {moves}: links 1 to 7 are in use, and no other link connects every pair of nodes \
              during the move; repair or remove another link first"
         );
-        return Obstacle::stop(Blocker::NoSpareLink, message);
+        return Obstacle::stop(Cause::NoSpareLink, message);
     } else {
         // The removal frees a number for the temporary link.
         now.remove = take(&mut later.remove);
@@ -358,7 +358,7 @@ fn refuse_unsafe_removal(goal: &Goal, baseline: &Baseline<'_>) -> Result<(), Obs
             "cannot remove {}, because no other link works: {fault}",
             list(goal.remove.iter())
         );
-        return Obstacle::stop(Blocker::LastLink, message);
+        return Obstacle::stop(Cause::LastLink, message);
     }
     baseline.refuse_link_faults(&rest)
 }

@@ -23,7 +23,6 @@ struct Layer<'a> {
 
 /// A network card that the files name and the kernel lacks.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MissingCard {
     pub name: String,
     /// The file that names it.
@@ -68,7 +67,6 @@ impl NetworkFiles {
 
     /// The interfaces through which a bridge or internal port of Open vSwitch reaches the network. The
     /// kernel does not show them.
-    #[must_use]
     pub fn switch_uplinks(&self, interface: &str) -> BTreeSet<String> {
         let Some(switch) = self.switch_of(interface) else { return BTreeSet::new() };
         let ports = self.ports();

@@ -71,7 +71,6 @@ pub struct NetworkFiles {
 
 impl NetworkFiles {
     /// `files` must also have the sourced files, see [`Self::sourced_paths`].
-    #[must_use]
     pub fn read(files: &Files) -> Self {
         let texts = files.iter().map(|(path, text)| (*path, finished(text))).collect();
         let mut network = Self { texts, ..Self::default() };

@@ -2,9 +2,10 @@
 
 use super::{adopted, of_pve5, refused, summary};
 use crate::ids::{ConfigVersion, Digest};
+use crate::plan::State;
 use crate::plan::adopt::{Kind, adopt, places};
 use crate::plan::tests::world::{World, host};
-use crate::plan::{Blocker, State};
+use crate::reason::Cause;
 use crate::situation::qdevice::{AlgorithmWish, DeviceView};
 
 /// Powers a node off without any declaration. Its last report has an old file.
@@ -56,7 +57,7 @@ fn a_listed_node_that_never_joined_is_one_finding() {
 fn advises_to_lower_the_expected_votes_only_if_no_other_partition_is_known() {
     let mut world = World::running(3, &[0]).without(&[2, 3]);
     world.observed.hosts.values_mut().for_each(|view| view.absence = None);
-    let findings = summary(&adopt(&world.observed.hosts));
+    let findings = summary(&adopt(&world.observed.hosts, None));
     assert_eq!(findings.matches("Refusal: ").count(), 2, "{findings}");
     assert!(
         findings.contains("`pvecm expected 1 && pvecm delnode n2 && pvecm delnode n3`"),
@@ -65,7 +66,7 @@ fn advises_to_lower_the_expected_votes_only_if_no_other_partition_is_known() {
     let n2 = world.host(2);
     (n2.connected, n2.quorate) = (true, false);
     n2.members.retain(|id| id.get() == 2);
-    assert!(!summary(&adopt(&world.observed.hosts)).contains("pvecm expected"));
+    assert!(!summary(&adopt(&world.observed.hosts, None)).contains("pvecm expected"));
 }
 
 #[test]
@@ -145,7 +146,7 @@ fn a_join_that_needs_the_secret_does_not_start_without_it() {
     world.observed.hosts.insert(host(3), larger.host(3).clone());
     world.desired.nodes.push(larger.node(3).clone());
     let report = world.propose().report;
-    assert_eq!(report.state, State::Blocked(Blocker::SecretUnusable), "{}", report.sentence);
+    assert_eq!(report.state, State::Blocked(Cause::SecretUnusable), "{}", report.sentence);
 }
 
 #[test]
@@ -159,6 +160,6 @@ fn names_the_keys_of_corosync_2_and_how_to_remove_them() {
 fn a_syntax_error_comes_with_the_steps_to_correct_it() {
     let mut world = World::running(3, &[0]);
     world.rewrite(|text| text.replacen('}', "", 1));
-    let findings = summary(&adopt(&world.observed.hosts));
+    let findings = summary(&adopt(&world.observed.hosts, None));
     assert!(findings.contains("Refusal: correct a copy of the file"), "{findings}");
 }

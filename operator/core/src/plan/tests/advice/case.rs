@@ -2,7 +2,7 @@
 
 use crate::change::{ConfText, Plan, Proposed};
 use crate::conf::{Document, edit};
-use crate::guard::{Refusal, prove};
+use crate::guard::prove;
 use crate::ids::{ChangeNumber, ConfigVersion, Digest};
 use crate::plan::projection;
 use crate::plan::tests::goldens::proven;
@@ -26,15 +26,15 @@ pub(super) struct Case {
 }
 
 /// The event keeps the planner from planning.
-pub(super) fn blocked(cause: impl Into<Cause>, mut world: World, event: Event) -> Case {
+pub(super) fn blocked(cause: Cause, mut world: World, event: Event) -> Case {
     event(&mut world);
-    Case { page: cause.into().page(), world, waiting: None, fixes: Vec::new() }
+    Case { page: cause.page(), world, waiting: None, fixes: Vec::new() }
 }
 
 /// After the event, a guard refuses every new plan.
 pub(super) fn refused(reason: &str, mut world: World, event: Event) -> Case {
     event(&mut world);
-    let page = Refusal::PAGES.iter().find(|page| page.reason == reason).unwrap();
+    let page = Cause::named(reason).unwrap().page();
     Case { page, world, waiting: None, fixes: Vec::new() }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::case::{converge, is_dropped, open_change, state};
 use super::members::adding_link;
-use crate::change::StageResult;
+use crate::change::{PlanIdentity, StageResult};
 use crate::conf::LinkMode;
 use crate::net::link_quality::UNFIT;
 use crate::plan::projection;
@@ -131,17 +131,18 @@ fn a_change_is_retried_after_its_deletion_or_an_edit_of_the_spec() {
 #[test]
 fn a_repair_after_each_rollback_does_not_renew_the_retries() {
     let world = adding_link();
-    let summary = proven(&world).summary;
-    let ended = |summary: &str, outcome| ChangeRecord {
+    let identity = PlanIdentity::of(&proven(&world).stages);
+    let ended = |name: &str, outcome| ChangeRecord {
         is_own: true,
         generation: 1,
-        summary: summary.to_owned(),
+        name: name.to_owned(),
         outcome: Some(outcome),
         ..ChangeRecord::default()
     };
-    let round = [ended(&summary, Outcome::RolledBack), ended("a repair", Outcome::Succeeded)];
+    let round = [ended("attempt", Outcome::RolledBack), ended("a repair", Outcome::Succeeded)];
     let after = |rounds: usize| ManagedCluster {
         changes: round.iter().cycle().take(2 * rounds).cloned().collect(),
+        plan_identities: [("attempt".to_owned(), identity.clone())].into(),
         ..state(&world)
     };
     assert!(matches!(after(2).decide().effect, Some(Effect::Create(_))));

@@ -13,7 +13,6 @@ use crate::ids::ConfigVersion;
 use crate::plan::tests::datacenter::{on_lan, set_file};
 use crate::plan::tests::dead_nodes::dead;
 use crate::plan::tests::forecast::ipv6_link;
-use crate::plan::tests::formation::new_hosts;
 use crate::plan::tests::quorum_options::growing;
 use crate::plan::tests::rejoin::tombstone;
 use crate::plan::tests::removal::{referred_to, shrinking};
@@ -61,9 +60,9 @@ fn of_new_plans() -> Vec<Case> {
         })
         .fix("to 40 or less", |w| w.desired.rollout.confirm_timeout_secs = 40),
         refused("AuthkeysDiffer", edited(ADDRESS), replace_key)
-            .fix("Copy the majority's", copy_key),
+            .fix("Copy /etc/corosync/authkey", copy_key),
         refused("NotQuorate", adding_link().away(2).away(3), |_| ())
-            .fix("Start the missing members", |w| w.heal(3)),
+            .fix("Bring back the member", |w| w.heal(3)),
         refused("NotQuorate", cluster().without(&[2, 3]), World::force_quorum)
             .fix("run `corosync-cfgtool -R`", |w| w.update(|w| w.without(&[2, 3]))),
     ]
@@ -85,7 +84,7 @@ fn of_any_change() -> Vec<Case> {
             w.host(2).addresses.remove(&"10.0.1.2/24".parse().unwrap());
         })
         .fix("Configure the address", |w| add_address(w, 2, "10.0.1.2/24"))
-        .fix("change the spec", |w| w.desired.links.truncate(1)),
+        .fix("correct the spec", |w| w.desired.links.truncate(1)),
         outdated("NoVerifiedLink", removing_link(), |w| cut(w, 0))
             .fix("Repair the remaining link", World::repair_links),
         outdated("OldTransport", adding_link(), |w| {
@@ -106,7 +105,7 @@ fn of_joins() -> Vec<Case> {
     let mut rekeying = cluster();
     rekeying.desired.key_generation = 1;
     vec![
-        outdated("FormationUnsafe", new_hosts(3), |w| {
+        outdated("FormationUnsafe", World::new(3), |w| {
             w.host(1).fitness.clock_ahead_secs = Some(0);
             w.host(3).fitness.clock_ahead_secs = Some(37);
         })
@@ -144,8 +143,8 @@ fn of_removals() -> Vec<Case> {
         outdated("StorageShared", separating(), |w| {
             w.host(4).shared_storages.insert("new".to_owned());
         })
-        .fix("Remove the node from `nodes`", |w| w.host(4).shared_storages.clear())
-        .fix("add it to `spec.sharedStorages`", accept_shared_storages),
+        .fix("remove the node from `nodes`", |w| w.host(4).shared_storages.clear())
+        .fix("list it in `spec.sharedStorages`", accept_shared_storages),
         outdated("NotBuried", shrinking(4, 3), |w| w.host(4).machine_id = Some("new".to_owned()))
             .wait("only outdated"),
         outdated("CleansTooMuch", referred_to(), |w| w.host(4).references.clear())

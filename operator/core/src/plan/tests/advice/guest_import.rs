@@ -1,10 +1,10 @@
 //! The reasons around a host that joins with its guests. n3 joins n1 and n2.
 
 use super::case::{Case, blocked, outdated};
-use crate::plan::Blocker;
 use crate::plan::tests::guest_import::{importing, set_storages};
 use crate::plan::tests::world::World;
 use crate::pve::guest_import::ImportState;
+use crate::reason::Cause;
 
 const NAS: &str = "nfs: nas\n\tserver s\n";
 
@@ -17,20 +17,20 @@ pub(super) fn cases() -> Vec<Case> {
     let joined = || World::running(3, &[0]);
     let finish = |w: &mut World| w.host(3).import.state = ImportState::Idle;
     vec![
-        blocked(Blocker::GuestsOnJoiner, importing(), |w| w.host(3).import.is_requested = false)
+        blocked(Cause::GuestsOnJoiner, importing(), |w| w.host(3).import.is_requested = false)
             .fix("set `spec.importGuests`", |w| w.host(3).import.is_requested = true),
-        blocked(Blocker::ImportConflict, importing(), |w| w.host(2).guests = [100].into())
+        blocked(Cause::ImportConflict, importing(), |w| w.host(2).guests = [100].into())
             .fix("restore it under a free ID", |w| w.host(3).guests = [101, 102].into()),
-        blocked(Blocker::ImportConflict, importing(), |w| set_cluster_storages(w, "dir: tank\n"))
+        blocked(Cause::ImportConflict, importing(), |w| set_cluster_storages(w, "dir: tank\n"))
             .fix("give it another ID on the host", |w| set_storages(w, 3, "zfspool: other\n")),
-        blocked(Blocker::ImportConflict, importing(), |w| set_storages(w, 3, NAS))
+        blocked(Cause::ImportConflict, importing(), |w| set_storages(w, 3, NAS))
             .fix("Add a missing shared storage", |w| set_cluster_storages(w, NAS))
             .fix("Disable a storage", |w| set_storages(w, 3, &format!("{NAS}\tdisable\n"))),
-        blocked(Blocker::ImportPending, joined(), |w| {
+        blocked(Cause::ImportPending, joined(), |w| {
             w.host(3).import.state = ImportState::Pending;
         })
         .fix("the agent writes them", finish),
-        blocked(Blocker::ImportFailed, joined(), |w| {
+        blocked(Cause::ImportFailed, joined(), |w| {
             w.host(3).import.state = ImportState::Failed("an ID is taken".to_owned());
         })
         .fix("Remove the cause", finish),

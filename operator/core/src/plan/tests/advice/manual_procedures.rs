@@ -1,17 +1,17 @@
 //! Proxmox VE's own procedures, done by hand beside the operator.
 
 use super::case::{is_dropped, open_change, state};
-use crate::change::feature::Feature;
 use crate::change::{Action, Departure, Plan, Proposed, Tombstone};
 use crate::guard::Refusal;
-use crate::plan::Blocker;
 use crate::plan::tests::dead_nodes::dead;
 use crate::plan::tests::goldens::{blocks, proven, round, settles};
 use crate::plan::tests::inventory::removed_manually;
 use crate::plan::tests::world::{World, host, id};
 use crate::pve::ha::HaState;
 use crate::pve::references::{Reference, ReferenceKind};
+use crate::reason::Cause;
 use crate::rollout::{Effect, ManagedCluster, OpenChange};
+use crate::situation::join_requirements::Feature;
 
 fn reference(kind: ReferenceKind, name: &str) -> Reference {
     Reference { kind, name: name.to_owned(), names_others: kind == ReferenceKind::Storage }
@@ -59,7 +59,7 @@ fn the_ha_guests_of_a_dead_node_are_listed_apart_and_left_to_ha() {
         world.host(1).ha = ha;
         world.host(4).guests = [100, 101].into();
         world.host(4).references = [reference(ReferenceKind::HaResource, "vm:100")].into();
-        let message = blocks(&world, Blocker::StillReferenced);
+        let message = blocks(&world, Cause::StillReferenced);
         assert!(message.contains("until HA has recovered vm:100"), "{message}");
         assert!(message.contains("guests without HA: 101"), "{message}");
         assert!(message.contains("do not move"), "{message}");
@@ -72,12 +72,12 @@ fn the_ha_guests_of_a_dead_node_are_listed_apart_and_left_to_ha() {
 fn only_the_guests_of_a_dead_node_may_be_moved_without_a_condition() {
     let mut world = dead();
     world.host(4).guests = [100].into();
-    let message = blocks(&world, Blocker::StillReferenced);
+    let message = blocks(&world, Cause::StillReferenced);
     assert!(message.contains("guests 100; move the files of its guests"), "{message}");
     let mut world = separated_manually();
     world.unlist(4);
     world.host(4).guests = [100].into();
-    let message = blocks(&world, Blocker::StillReferenced);
+    let message = blocks(&world, Cause::StillReferenced);
     assert!(message.contains("only if n4 is off permanently, or has neither"), "{message}");
 }
 
@@ -181,7 +181,7 @@ fn a_deleted_node_does_not_keep_a_guest_that_a_member_has_taken_over() {
     let mut world = removed_manually();
     (world.host(4).lives_alone, world.host(4).guests) = (true, [100, 101].into());
     world.host(2).guests = [101].into();
-    let message = blocks(&world, Blocker::StillReferenced);
+    let message = blocks(&world, Cause::StillReferenced);
     assert!(message.contains("101 on n2") && !message.contains("100"), "{message}");
 }
 
@@ -192,7 +192,7 @@ fn guests_that_only_the_cluster_has_block_the_cleanup_of_a_deleted_node() {
     standalone.unlist(4);
     for mut world in [removed_manually(), standalone] {
         leave_guests(&mut world, 1);
-        let message = blocks(&world, Blocker::StillReferenced);
+        let message = blocks(&world, Cause::StillReferenced);
         assert!(message.contains("/etc/pve/nodes/n4") && message.contains("HA"), "{message}");
     }
 }
@@ -228,7 +228,7 @@ fn a_manually_separated_member_is_not_joined_again() {
     let mut deleted = separated_manually();
     deleted.delnode(4);
     for world in [separated_manually(), deleted] {
-        let message = blocks(&world, Blocker::HostNotEmpty);
+        let message = blocks(&world, Cause::SeparatedManually);
         assert!(message.contains("n4 was made standalone manually"), "{message}");
     }
 }
@@ -263,7 +263,7 @@ fn the_cluster_cleans_up_after_a_manually_separated_member() {
 fn a_founder_is_told_to_stop_its_ha_daemons_and_keeps_its_resources() {
     let mut world = World::new(2);
     world.host(1).ha = HaState::Active;
-    let message = blocks(&world, Blocker::HaNotIdle);
+    let message = blocks(&world, Cause::HaNotIdle);
     assert!(
         message.contains("systemctl stop pve-ha-lrm") && !message.contains("remove"),
         "{message}"

@@ -17,9 +17,9 @@ mod planner_bugs;
 mod removals;
 mod settings;
 
-use crate::guard::Refusal;
-use crate::plan::Blocker;
+use super::causes;
 use crate::pve::ha::STOP_BY_HAND;
+use crate::reason::Cause;
 use crate::reason::{Page, Reason};
 use case::Case;
 
@@ -137,10 +137,11 @@ fn an_obstacle_carries_the_edits_and_commands_that_its_message_names() {
 fn every_blocker_and_guard_has_a_case_or_is_a_planner_bug() {
     let cases = cases();
     let has_case = |page: &Page| cases.iter().any(|case| case.covers(page));
-    for page in Blocker::PAGES {
-        assert!(has_case(page), "add a case for the blocker {}", page.reason);
+    let has_state = |cause| causes::STATES.iter().any(|(other, _)| other == cause);
+    for cause in Cause::ROWS.iter().filter(|it| !causes::TESTED_ELSEWHERE.contains(it)) {
+        assert!(has_case(cause.page()) || has_state(cause), "add a case for {cause}");
     }
-    for page @ Page { reason, act, .. } in Refusal::PAGES {
+    for page @ Page { reason, act, .. } in Cause::of_guards().map(Cause::page) {
         let is_bug = PLANNER_BUGS.contains(reason);
         assert_ne!(has_case(page), is_bug, "the guard {reason} needs a case or PLANNER_BUGS");
         assert_eq!(act.starts_with("This is a bug"), is_bug, "{reason}: {act}");

@@ -4,7 +4,6 @@ use super::PLANNER_BUGS;
 use super::case::{Event, converge};
 use super::removals::set_ha_policy;
 use super::settings::{choose_other_network, cut, replace_key};
-use crate::change::feature::Feature;
 use crate::conf::{IpVersion, LinkMode};
 use crate::plan::tests::drift::edit_disk;
 use crate::plan::tests::world::{World, moved};
@@ -58,9 +57,6 @@ const EVENTS: &[(&str, Event)] = &[
 
 fn fault(events: &[&(&str, Event)]) -> Option<String> {
     let mut world = World::running(4, &[0, 1]);
-    for view in world.observed.hosts.values_mut() {
-        view.fitness.features.extend(Feature::ALL);
-    }
     for (_, event) in events {
         event(&mut world);
     }

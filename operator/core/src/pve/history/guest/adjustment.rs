@@ -14,7 +14,6 @@ use crate::pve::guest_config::{GuestConfig, option};
 use crate::pve::history::paths::node_of;
 
 /// What a restore does to a guest's configuration.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Adjustment {
     /// The configuration afterwards.
@@ -34,7 +33,6 @@ pub struct Adjustment {
 }
 
 /// The change of one setting. `None` means that it is not set.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
     /// Its key.
@@ -49,7 +47,6 @@ pub struct Change {
 
 impl Change {
     /// Whether a running guest with this configuration gets the change only at its next start.
-    #[must_use]
     pub fn waits_in(&self, file: &GuestFile) -> bool {
         let is_read_at_boot = keys::is_cloud_init(&self.name) && !file.is_container();
         is_read_at_boot || file.settings.is_pending(&self.name)
@@ -57,7 +54,6 @@ impl Change {
 
     /// Whether it only withdraws a pending change of a running guest. Proxmox VE may have applied a
     /// part of that change before it failed, so the file does not show what the process has.
-    #[must_use]
     pub fn withdraws_pending(&self) -> bool {
         !self.is_pending && !keys::is_set_at_once(&self.name) && !keys::is_record(&self.name)
     }
@@ -65,8 +61,6 @@ impl Change {
 
 /// What a goal that the rule has allowed does to the configuration at the path `place`. `None` if the
 /// goal writes a whole file, or none.
-#[doc(hidden)]
-#[must_use]
 pub fn adjust(
     timeline: &Timeline,
     goal: &Goal,

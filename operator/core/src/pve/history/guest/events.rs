@@ -18,7 +18,6 @@ const LONGEST_NAME: usize = 32;
 
 /// What has happened to a guest's configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names say it all")]
 pub enum EventKind {
     Created,
     Changed,
@@ -29,7 +28,6 @@ pub enum EventKind {
 
 /// One change of a guest.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Event {
     /// The guest's ID.
     pub guest: u32,
@@ -53,7 +51,6 @@ pub struct Event {
 
 /// The offer to restore the configuration from before an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Offer {
     /// It also depends on the present version, so a request cannot undo a change that came after it.
     pub id: String,
@@ -67,7 +64,6 @@ pub struct Offer {
 
 impl Offer {
     /// The guest of an offer's ID. `None` for the ID of a lost write.
-    #[must_use]
     pub fn guest_of(id: &str) -> Option<u32> {
         id.split_once('-')?.0.parse().ok()
     }

@@ -8,7 +8,6 @@ use crate::pve::guest_config::GuestConfig;
 
 /// How the history came to see a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Sight {
     /// Within seconds.
     Watched,

@@ -6,7 +6,6 @@ use crate::pve::guest_import::files::{GuestConflict, GuestContents, Placement};
 
 /// Why the cluster cannot take a guest.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ImportRefusal {
     /// A file in /etc/pve has its ID.
     #[error(transparent)]

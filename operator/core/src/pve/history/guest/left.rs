@@ -1,7 +1,6 @@
 //! The differences that a restore of a guest's settings leaves as they are.
 
 /// One such difference. Each message follows the guest's name.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Left {
     #[error(

@@ -8,7 +8,6 @@ use crate::pve::history::loss::{Conflict, LostFile, Removal, conflict};
 
 /// The lost change to a guest's configuration. A lock is no change, but a hibernation and a resume are.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LostGuest {
     /// What makes the change again.
     pub goal: Goal,
@@ -19,13 +18,11 @@ pub struct LostGuest {
     /// The change had taken the configuration from its node.
     pub removal: Option<Removal>,
     /// Why a restore of its settings would not make the whole change again.
-    #[doc(hidden)]
     pub remainder: Option<Refusal>,
 }
 
 impl LostGuest {
     /// Compares the guest at two versions of the history with the present one. Both sides had `base`.
-    #[must_use]
     pub fn of(timeline: &Timeline, base: Option<i64>, lost: i64) -> Self {
         // A hibernated guest has a lock, so its versions are none of the sides.
         let saved = timeline.saved_memory_at(lost);

@@ -6,8 +6,6 @@ use super::timeline::Timeline;
 
 /// A difference between a restored configuration and the storage.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-#[expect(missing_docs, reason = "the messages explain the variants and their fields")]
 pub enum Misfit {
     #[error("the guest was destroyed, which has deleted its disks")]
     Destroyed,
@@ -51,7 +49,6 @@ impl Misfit {
 }
 
 /// Compares a version with the guest's last one, which is the best evidence of what the storage has.
-#[must_use]
 pub fn misfits(timeline: &Timeline, version: i64) -> Vec<Misfit> {
     let Some(wanted) = timeline.file_at(version) else { return Vec::new() };
     let last = timeline.files().rfind(|file| file.guest == wanted.guest).unwrap_or(wanted);

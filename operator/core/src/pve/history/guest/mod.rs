@@ -23,17 +23,14 @@ mod task;
 mod tests;
 mod timeline;
 
-#[doc(hidden)]
 pub use adjustment::{Adjustment, Change, adjust};
 pub use events::{Event, EventKind, Offer, events};
 pub use identity::Sight;
 pub(crate) use identity::is_same_guest;
 pub use import::{Arrival, ImportRefusal};
-#[doc(hidden)]
 pub use left::Left;
 pub use lost::LostGuest;
 pub use misfit::{Misfit, misfits};
 pub use rule::{Goal, Operation, Reason, Refusal, Whereabouts, decide, permit};
-#[doc(hidden)]
 pub use task::Task;
 pub use timeline::{GuestFile, Step, Timeline};

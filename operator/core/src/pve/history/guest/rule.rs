@@ -13,7 +13,6 @@ use crate::pve::guest_import::listed;
 
 /// What is to become of a guest's files. A number names a version in the history.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Goal {
     /// The guest gets the settings of that version, on whichever node it is now.
     Restore(i64),
@@ -29,7 +28,6 @@ pub enum Goal {
 
 impl Goal {
     /// The version that the guest is to get.
-    #[must_use]
     pub const fn version(&self) -> Option<i64> {
         match self {
             Self::Restore(version) | Self::Move(version) | Self::Replace(version) => Some(*version),
@@ -40,7 +38,6 @@ impl Goal {
 
 /// What a change of the cluster does to a guest's configuration, whose content stays the same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Operation<'a> {
     /// It stays with its machine, but is out of reach for some seconds.
     Carry,
@@ -56,7 +53,6 @@ pub enum Operation<'a> {
 
 /// What the nodes have just said about their guests.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Whereabouts {
     /// The guests that run on each node. `None` for a node that has not answered.
     pub running: BTreeMap<String, Option<BTreeSet<u32>>>,
@@ -66,13 +62,11 @@ pub struct Whereabouts {
 
 impl Whereabouts {
     /// Whether a node has said which guests it runs.
-    #[must_use]
     pub fn knows(&self, node: &str) -> bool {
         self.guests_of(node).is_some()
     }
 
     /// Whether a guest runs on a node, or that is unknown.
-    #[must_use]
     pub fn may_run(&self, guest: u32, node: &str) -> bool {
         self.guests_of(node).is_none_or(|running| running.contains(&guest))
     }
@@ -95,7 +89,6 @@ impl Whereabouts {
 /// A guest whose files stay as they are. The message has nothing from those files but the lock.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("guest {guest} {reason}")]
-#[non_exhaustive]
 pub struct Refusal {
     /// Its ID.
     pub guest: u32,
@@ -105,7 +98,6 @@ pub struct Refusal {
 
 impl Refusal {
     /// Names the guest of a reason.
-    #[must_use]
     pub const fn new(guest: u32, reason: Reason) -> Self {
         Self { guest, reason }
     }
@@ -113,8 +105,6 @@ impl Refusal {
 
 /// Why a guest's files stay as they are. Each message follows the guest's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-#[expect(missing_docs, reason = "the messages explain the variants and their fields")]
 pub enum Reason {
     #[error(
         "on {node} has `lock: {lock}`; wait until that task has ended, or run `{tool} unlock {id}` on {node} if none runs"

@@ -5,7 +5,6 @@ use super::keys;
 use super::settings::Settings;
 
 /// A task that has led from one complete version of a guest to the next.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Task {
     #[error("was restored from a backup")]

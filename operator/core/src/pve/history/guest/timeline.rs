@@ -12,7 +12,6 @@ const HARMLESS_LOCKS: [&str; 3] = ["backup", "migrate", "suspended"];
 
 /// A guest's configuration in a node's directory.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct GuestFile {
     /// Its number in the history.
     pub version: i64,
@@ -29,20 +28,16 @@ pub struct GuestFile {
 
 impl GuestFile {
     /// The node in whose directory it is.
-    #[must_use]
     pub fn node(&self) -> &str {
         node_of(&self.path).unwrap_or_default()
     }
 
     /// Whether both have the same content, apart from a lock.
-    #[must_use]
     pub fn has_content_of(&self, other: &Self) -> bool {
         self.config.unlocked() == other.config.unlocked()
     }
 
     /// Its text without the lock of a task, and without saved memory that may be gone by now.
-    #[doc(hidden)]
-    #[must_use]
     pub fn without_task(&self) -> GuestConfig {
         if self.config.lock().is_none() {
             return self.config.clone();
@@ -76,7 +71,6 @@ fn is_container(path: &str) -> bool {
 
 /// The state of an ID after one observation.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Step {
     /// The number of its last version in the history.
     pub version: i64,
@@ -113,13 +107,11 @@ pub struct Timeline {
 
 impl Timeline {
     /// The timeline of an ID that has never had a configuration.
-    #[must_use]
     pub fn new(id: u32) -> Self {
         Self { id, steps: Vec::new(), identities: Identities::default() }
     }
 
     /// The timeline of a guest of which only the present configuration is known.
-    #[must_use]
     pub fn of_file(id: u32, path: &str, content: &[u8]) -> Self {
         let mut timeline = Self::new(id);
         timeline.push(0, 0, Sight::Watched, Some((path, content)));
@@ -127,7 +119,6 @@ impl Timeline {
     }
 
     /// The timeline of a guest of which only the node is known.
-    #[must_use]
     pub fn on_node(id: u32, node: &str) -> Self {
         Self::of_file(id, &format!("nodes/{node}/qemu-server/{id}.conf"), b"")
     }
@@ -211,19 +202,16 @@ impl Timeline {
     }
 
     /// The last complete configuration of the guest that had the ID at this version.
-    #[must_use]
     pub fn last_file_of(&self, version: i64) -> Option<&GuestFile> {
         self.complete_files_of(self.file_at(version)?).next_back()
     }
 
     /// The guest ID.
-    #[must_use]
     pub const fn id(&self) -> u32 {
         self.id
     }
 
     /// The ID with the name of the last guest that had it.
-    #[must_use]
     pub fn label(&self) -> String {
         match self.last_settled_file().and_then(|file| file.config.name()) {
             Some(name) => format!("guest {} ({name})", self.id),
@@ -232,38 +220,32 @@ impl Timeline {
     }
 
     /// The configuration that has the ID now. It may have a lock.
-    #[must_use]
     pub fn present(&self) -> Option<&GuestFile> {
         self.steps.last()?.file.as_ref()
     }
 
     /// The present configuration, or else the last one.
-    #[must_use]
     pub fn last_file(&self) -> Option<&GuestFile> {
         self.files().next_back()
     }
 
     /// The last configuration that can be restored.
-    #[must_use]
     pub fn last_settled_file(&self) -> Option<&GuestFile> {
         self.settled().rev().find_map(|step| step.file.as_ref())
     }
 
     /// The steps that are no intermediate states. Only they can be restored, and never with a lock.
-    #[must_use]
     pub fn settled(&self) -> impl DoubleEndedIterator<Item = &Step> {
         self.steps.iter().filter(|step| step.is_settled)
     }
 
     /// The same, as of a version of any file.
-    #[must_use]
     pub fn file_at(&self, version: i64) -> Option<&GuestFile> {
         self.settled().rfind(|step| step.version <= version)?.file.as_ref()
     }
 
     /// The versions that a restore takes back by default, or names as the reason not to. It looks
     /// past a disk move and a hibernation if there is a plain edit before them.
-    #[must_use]
     pub fn edits(&self) -> Vec<i64> {
         let mut edits = Vec::new();
         let mut earlier: Option<&Step> = None;
@@ -286,8 +268,6 @@ impl Timeline {
     }
 
     /// The last task after a version that has replaced all settings, with its time in seconds since 1970.
-    #[doc(hidden)]
-    #[must_use]
     pub fn replacement_after(&self, version: i64) -> Option<(Task, i64)> {
         let mut later = self.settled().rev().take_while(|step| step.version > version);
         later

@@ -24,9 +24,9 @@ fn hosts_after(change: &OpenChange) -> Hosts {
 }
 
 fn beside(change: &OpenChange, hosts: &Hosts, name: &str, task: &str) -> Next {
-    let long_tasks = LongTask::among(&[task.to_owned()]);
-    let health = [(host(name), HostHealth { long_tasks, ..HostHealth::default() })].into();
-    advance(change, AdvanceContext { health: &health, ..usual(hosts) })
+    let mut hosts = hosts.clone();
+    hosts.get_mut(&host(name)).unwrap().health.long_tasks = LongTask::among(&[task.to_owned()]);
+    advance(change, usual(&hosts))
 }
 
 #[test]

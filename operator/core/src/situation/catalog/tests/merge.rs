@@ -12,12 +12,9 @@ fn compare(old: Database<'_>, new: Database<'_>) -> Vec<HostComparison> {
     for number in [2, 3] {
         join.install(number, old, &[(100, "n2"), (101, "n3"), (102, "n3")]);
     }
-    let nodes = join
-        .world
-        .observed
-        .hosts
-        .iter()
-        .map(|(name, view)| Node::new(name.as_str(), view, join.catalogs[name].catalog()));
+    let nodes = join.world.observed.hosts.iter().map(|(name, view)| {
+        Node::new(name.as_str(), view, view.catalog.as_ref().unwrap().catalog())
+    });
     let nodes: Vec<_> = nodes.collect();
     compare_clusters(&nodes[1..], &nodes[..1])
 }

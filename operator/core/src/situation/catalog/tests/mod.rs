@@ -9,13 +9,14 @@ mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Catalog, CatalogReport, Catalogs, Files, HostCatalog, is_parsed};
+use super::{Catalog, CatalogReport, Files, HostCatalog, is_parsed};
 use crate::change::{Plan, Proposed};
 use crate::guard::prove;
 use crate::plan::tests::guest_import::importing;
 use crate::plan::tests::world::{World, host};
-use crate::plan::{Blocker, Planned, State, propose};
+use crate::plan::{Proposal, State, propose};
 use crate::pve::guest_import::storage::storages;
+use crate::reason::Cause;
 use crate::situation::Situation;
 
 const VM: &str = "nodes/n3/qemu-server/100.conf";
@@ -29,13 +30,12 @@ type Database<'a> = &'a [(&'a str, &'a str)];
 
 struct Join {
     world: World,
-    catalogs: Catalogs,
 }
 
 impl Join {
     /// n3 has the guests 100 and 101, and n2 has 200.
     fn of(own: Database<'_>, cluster: Database<'_>) -> Self {
-        let mut join = Self { world: importing(), catalogs: Catalogs::new() };
+        let mut join = Self { world: importing() };
         join.install(3, own, &[(100, "n3"), (101, "n3")]);
         join.install(1, cluster, &[(200, "n2")]);
         join.install(2, cluster, &[(200, "n2")]);
@@ -54,27 +54,28 @@ impl Join {
         let files: Files = database.iter().map(read).collect();
         let view = self.world.host(number);
         view.guests = owners.keys().copied().filter(|id| is_own(*id)).collect();
-        view.import.storages = storages(super::model::text(&files, STORAGES), name.as_str());
+        view.import.storages =
+            storages(crate::situation::host_catalog::text(&files, STORAGES), name.as_str());
         let catalog = Catalog::of(&files, name.as_str(), &owners, &["gone".to_owned()].into());
-        self.catalogs.insert(name, HostCatalog::new(CatalogReport::Read(catalog), BTreeSet::new()));
+        view.catalog = Some(HostCatalog::new(CatalogReport::Read(catalog), BTreeSet::new()));
     }
 
     fn accept(mut self, name: &str) -> Self {
-        self.catalogs.get_mut(&host(3)).unwrap().accepted.insert(name.to_owned());
+        self.world.host(3).catalog.as_mut().unwrap().accepted.insert(name.to_owned());
         self
     }
 
     fn situation(&self) -> Situation<'_> {
-        Situation { catalogs: &self.catalogs, ..self.world.situation() }
+        self.world.situation()
     }
 
-    fn planned(&self) -> Planned {
-        propose(self.situation()).planned
+    fn planned(&self) -> Proposal {
+        propose(self.situation())
     }
 
     #[track_caller]
     fn plan(&self) -> Plan<Proposed> {
-        let Planned { report, plan } = self.planned();
+        let Proposal { report, plan, .. } = self.planned();
         let plan = plan.unwrap_or_else(|| panic!("{}", report.sentence));
         prove(plan.clone(), self.situation()).unwrap();
         plan
@@ -90,7 +91,7 @@ impl Join {
     #[track_caller]
     fn refusal(&self) -> String {
         let report = self.planned().report;
-        assert_eq!(report.state, State::Blocked(Blocker::ImportConflict), "{}", report.sentence);
+        assert_eq!(report.state, State::Blocked(Cause::ImportConflict), "{}", report.sentence);
         report.sentence
     }
 }

@@ -3,7 +3,6 @@
 use super::*;
 use crate::net::host_files::Settings;
 use crate::plan::tests::advice::case::open_change;
-use crate::plan::tests::formation::new_hosts;
 use crate::plan::{later_changes, later_remarks};
 use crate::rollout::{Effect, ManagedCluster};
 use crate::situation::host_setup::{HostSetup, Rename};
@@ -65,16 +64,14 @@ fn an_import_lists_only_what_stays_behind() {
 
 #[test]
 fn a_new_cluster_and_its_later_joins_list_their_losses() {
-    let mut join = Join { world: new_hosts(3), catalogs: Catalogs::new() };
+    let mut join = Join { world: World::new(3) };
     for (number, database) in [(1, &[NAS][..]), (2, &[NAS]), (3, &[NAS, USERS])] {
         join.install(number, database, &[]);
     }
     assert_has(&join.summaries(), "with the database of n1; n3 loses its users (ann@pve)");
-    join.world.host(1).fitness.features.clear();
-    let later = later_changes(
-        Situation { catalogs: &join.catalogs, ..join.world.situation() },
-        &join.plan().stages,
-    );
+    // An import makes the nodes join one by one.
+    join.world.host(2).import.is_requested = true;
+    let later = later_changes(join.situation(), &join.plan().stages);
     let mut stages = later.changes[1].stages.iter();
     assert!(stages.any(|stage| stage.summary.ends_with("n3 loses its users (ann@pve)")));
 }
@@ -96,7 +93,7 @@ fn the_plan_names_a_key_and_no_catalog_has_a_secret() {
     let join = Join::of(&own, &[]);
     let kept = "n3 brings its backup encryption keys (vault.enc)";
     assert_has(&join.summaries(), kept);
-    assert!(!format!("{:?}", join.catalogs).contains("hunter2"));
+    assert!(!format!("{:?}", join.world.observed).contains("hunter2"));
     assert!(own.iter().all(|(path, _)| !path.starts_with("priv") || !is_parsed(path, |_| true)));
 }
 
@@ -119,11 +116,11 @@ fn the_remarks_on_a_join_after_a_rename_are_those_for_the_new_name() {
     let [from, to] = ["n3", "b1"].map(|name| name.parse().unwrap());
     let mut setup = HostSetup::default();
     setup.renames.insert(host(3), Rename::new(from, to));
-    setup.settings.insert(host(3), Settings::default());
+    join.world.host(3).settings = Some(Settings::default());
     join.world.desired.nodes[2].name = "b1".parse().unwrap();
-    let situation = Situation { catalogs: &join.catalogs, setup: &setup, ..join.world.situation() };
+    let situation = Situation { setup: &setup, ..join.world.situation() };
 
-    let Planned { report, plan } = propose(situation).planned;
+    let Proposal { report, plan, .. } = propose(situation);
     let rename = plan.unwrap_or_else(|| panic!("{}", report.sentence));
     assert_eq!(rename.summary, "Rename n3 to b1");
     let later = later_changes(situation, &rename.stages);
@@ -136,16 +133,15 @@ fn the_remarks_on_a_join_after_a_rename_are_those_for_the_new_name() {
 #[test]
 fn an_unknown_catalog_stops_an_import_and_is_admitted_by_another_join() {
     let cases = [
-        (CatalogReport::Unsupported, Blocker::AgentTooOld),
-        (CatalogReport::Pending, Blocker::ImportPending),
-        (CatalogReport::Unreadable("torn".to_owned()), Blocker::GuestsUnknown),
+        (CatalogReport::Pending, Cause::ImportPending),
+        (CatalogReport::Unreadable("torn".to_owned()), Cause::GuestsUnknown),
     ];
-    for ((report, blocker), number) in cases.into_iter().zip([3, 1, 3]) {
+    for ((report, cause), number) in cases.into_iter().zip([1, 3]) {
         let [mut importing, mut empty] = [Join::of(&[], &[]), without_guests(&[], &[])];
         for join in [&mut importing, &mut empty] {
-            join.catalogs.get_mut(&host(number)).unwrap().report = report.clone();
+            join.world.host(number).catalog.as_mut().unwrap().report = report.clone();
         }
-        assert_eq!(importing.planned().report.state, State::Blocked(blocker));
+        assert_eq!(importing.planned().report.state, State::Blocked(cause));
         assert_has(&empty.summaries(), "the settings that n3 loses are not known");
     }
 }
@@ -169,7 +165,6 @@ fn an_approval_does_not_cover_a_loss_that_appears_later() {
     let plan = Join::of(&[], &[]).plan();
     let effect = |join: Join| {
         let mut state = ManagedCluster::for_preview(join.world.situation());
-        state.catalogs = join.catalogs;
         state.open = Some(open_change(&plan));
         state.decide().effect
     };
@@ -239,6 +234,6 @@ fn a_file_that_is_being_replaced_is_no_loss() {
 fn an_older_agent_never_loses_nothing() {
     let mut join = Join::of(&[], &[]);
     assert!(!join.summaries().contains("loses"));
-    join.catalogs.get_mut(&host(3)).unwrap().report = CatalogReport::Read(Catalog::default());
+    join.world.host(3).catalog.as_mut().unwrap().report = CatalogReport::Read(Catalog::default());
     assert_has(&join.summaries(), "n3 loses its unlisted files, if any");
 }

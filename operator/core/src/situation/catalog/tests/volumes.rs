@@ -38,7 +38,7 @@ fn a_content_type_that_a_guest_uses_is_required() {
 #[test]
 fn every_content_type_is_required_if_the_agent_does_not_say_which_are_unused() {
     let mut join = with_fewer_types(VM, "");
-    join.catalogs.get_mut(&host(3)).unwrap().report = CatalogReport::Read(Catalog::default());
+    join.world.host(3).catalog.as_mut().unwrap().report = CatalogReport::Read(Catalog::default());
     assert_has(&join.refusal(), "lacks the content types images, iso, rootdir, snippets");
 }
 

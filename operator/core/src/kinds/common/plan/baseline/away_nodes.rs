@@ -11,8 +11,8 @@ use super::member::{Member, is_away_and_disconnected, present, view};
 use super::state::{Baseline, MemberState};
 use crate::conf::TotemOptions;
 use crate::ids::NodeId;
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
 use crate::situation::observed::{HostView, ObservedCluster};
@@ -32,7 +32,7 @@ pub fn member<'a>(
         Ok(member) => return Ok((member, MemberState::Running)),
         Err(why) => why,
     };
-    let is_disconnected = why.cause == Blocker::HostNotConnected.into();
+    let is_disconnected = why.cause == Cause::HostNotConnected;
     let view = view(node, situation.observed)
         .filter(|view| is_away_and_disconnected(view) && !view.is_empty());
     view.filter(|_| is_disconnected)
@@ -54,7 +54,7 @@ pub fn refuse_connected(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
         "{host} is declared away ({because}) and its agent is disconnected, but {evidence}; start \
          the agent there, or power the machine off"
     );
-    Obstacle::stop(Blocker::HostNotConnected, message)
+    Obstacle::stop(Cause::HostNotConnected, message)
 }
 
 /// Refuses a change that needs all members while one is away.
@@ -71,7 +71,7 @@ pub fn refuse(baseline: &Baseline<'_>, what: &str) -> Result<(), Obstacle> {
          datacenter.cfg can change, and a node can join only if the running members keep a majority \
          and the cluster has no QDevice or quorum options (next change: {what})"
     );
-    Obstacle::stop(Blocker::HostAway, message)
+    Obstacle::stop(Cause::HostAway, message)
 }
 
 /// Splits totem options into those that can change now and those that wait for members that are

@@ -7,8 +7,8 @@ use super::member::Member;
 use crate::change::ConfText;
 use crate::conf::{ConfError, Config, Document};
 use crate::ids::{ClusterName, Digest, HostName};
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::freshness::Freshness;
 use crate::situation::observed::{FileView, HostView};
 
@@ -98,11 +98,11 @@ fn check_config(
         Ok(config) if config.cluster_name == *name => Ok(()),
         Ok(Config { cluster_name: other, .. }) => {
             let message = format!("{host} belongs to the cluster `{other}`, not to `{name}`");
-            Obstacle::stop(Blocker::ForeignCluster, message)
+            Obstacle::stop(Cause::ForeignCluster, message)
         }
         Err(error) => {
             let message = format!("the corosync.conf of {host} is invalid: {error}");
-            Obstacle::stop(Blocker::ConfigNotUnderstood, message)
+            Obstacle::stop(Cause::ConfigNotUnderstood, message)
         }
     }
 }
@@ -111,5 +111,5 @@ fn unknown(known: &[Member<'_>]) -> Obstacle {
     let named = known.iter().filter(|member| !member.view.is_empty());
     let hosts: Vec<_> = named.map(|member| member.node.host.to_string()).collect();
     let message = format!("{} have not reported their corosync.conf yet", hosts.join(", "));
-    Obstacle::new(Blocker::ConfigUnknown, message)
+    Obstacle::new(Cause::ConfigUnknown, message)
 }

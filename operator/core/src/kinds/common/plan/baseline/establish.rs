@@ -14,7 +14,7 @@ use crate::conf::Config;
 use crate::conf::host_drift::HostDrift;
 use crate::ids::{Digest, HostName, NodeId, NodeName};
 use crate::kinds::common::plan::managed_keys::is_managed;
-use crate::reason::blocker::Blocker;
+use crate::reason::Cause;
 use crate::reason::{Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
@@ -79,7 +79,7 @@ pub fn establish<'a>(
 /// Whether only the file on a running member's disk is invalid. That is drift like any other edit
 /// of it.
 fn is_damaged_disk(why: &Obstacle, view: &HostView, current: Digest) -> bool {
-    why.cause == Blocker::ConfigNotUnderstood.into()
+    why.cause == Cause::ConfigNotUnderstood
         && view.quorate
         && !view.drift.is_empty()
         && view.pmxcfs_file.as_ref().is_some_and(|file| file.digest == current)
@@ -147,7 +147,7 @@ fn refuse_unlisted<'a>(
         "the cluster has unmanaged members: {names}; enrol them and add them to the spec, or \
          remove them by hand (pvecm-operator only removes nodes that it has managed)"
     );
-    Obstacle::stop(Blocker::MemberNotManaged, message)
+    Obstacle::stop(Cause::MemberNotManaged, message)
 }
 
 /// Returns the desired nodes that are in the nodelist.
@@ -165,7 +165,7 @@ fn staying<'a>(
                 "{} has node ID {}, but the spec has {wanted}; changing it is not supported yet",
                 node.name, listed.id
             );
-            return Obstacle::stop(Blocker::NodeIdChangeNotSupported, message);
+            return Obstacle::stop(Cause::NodeIdChangeNotSupported, message);
         }
     }
     // An interrupted join never leaves more than one node without cluster state.
@@ -190,7 +190,7 @@ fn leavers<'a>(
     let member = |node: &'a DesiredNode| {
         let connected = present(node, situation);
         let is_disconnected =
-            matches!(&connected, Err(why) if why.cause == Blocker::HostNotConnected.into());
+            matches!(&connected, Err(why) if why.cause == Cause::HostNotConnected);
         match view(node, situation.observed).filter(|_| is_disconnected) {
             Some(view) if view.declared_dead().is_some() => Ok(Member { node, view }),
             Some(_) => {
@@ -201,7 +201,7 @@ fn leavers<'a>(
                      ({STEP})",
                     node.host
                 );
-                Err(Obstacle::new(Blocker::HostNotConnected, message).cured_by([cure]))
+                Err(Obstacle::new(Cause::HostNotConnected, message).cured_by([cure]))
             }
             None => connected,
         }
@@ -228,7 +228,7 @@ fn refuse_living(baseline: &Baseline<'_>, witness: Option<&WitnessView>) -> Resu
                 "{host} is declared dead ({because}), but {evidence}; power it off, or withdraw \
                  the declaration"
             );
-            Obstacle::stop(Blocker::DeadIsSeen, message)
+            Obstacle::stop(Cause::DeadIsSeen, message)
         };
         if view.connected {
             return refuse("its agent is connected".to_owned());
@@ -274,7 +274,7 @@ fn agrees(baseline: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> 
     // corosync is not running on this host. Its files may be outdated too, but the administrator
     // has to fix the reason why it exited.
     if let Some(why) = &view.idle {
-        return Obstacle::stop(Blocker::NotQuorate, format!("{host}: {why}"));
+        return Obstacle::stop(Cause::NotQuorate, format!("{host}: {why}"));
     }
     let places = [("/etc/pve", &view.pmxcfs_file), (DISK, &view.disk_file)];
     let has_drifted = !view.drift.is_empty() && can_repair_drift(baseline);
@@ -294,12 +294,12 @@ fn agrees(baseline: &Baseline<'_>, member: &Member<'_>) -> Result<(), Obstacle> 
             }
             Some(_) => continue,
         };
-        return Obstacle::stop(Blocker::HostsDisagree, difference);
+        return Obstacle::stop(Cause::HostsDisagree, difference);
     }
     match view.running_version {
-        None => Obstacle::stop(Blocker::NotQuorate, format!("corosync is not running on {host}")),
+        None => Obstacle::stop(Cause::NotQuorate, format!("corosync is not running on {host}")),
         Some(running) if running != version && !has_drifted => Obstacle::stop(
-            Blocker::HostsDisagree,
+            Cause::HostsDisagree,
             format!(
                 "{host} runs version {running} of corosync.conf, but the file has version \
                  {version}"
@@ -347,7 +347,7 @@ fn check_healthy(baseline: &Baseline<'_>, observed: &ObservedCluster) -> Result<
         let host = &node.host;
         let is_lost = needs_recovery || observed.needs_qdevice_start(view);
         if !view.quorate && !is_lost {
-            return Obstacle::stop(Blocker::NotQuorate, format!("{host} is not quorate"));
+            return Obstacle::stop(Cause::NotQuorate, format!("{host} is not quorate"));
         }
         if view.members != *listed {
             let message = format!(
@@ -355,15 +355,15 @@ fn check_healthy(baseline: &Baseline<'_>, observed: &ObservedCluster) -> Result<
                 ids(&view.members),
                 ids(listed)
             );
-            return Obstacle::stop(Blocker::NotQuorate, message);
+            return Obstacle::stop(Cause::NotQuorate, message);
         }
         if view.ring != first.view.ring || view.ring.is_none() {
             let message = format!("{host} and {} are in different memberships", first.node.host);
-            return Obstacle::stop(Blocker::HostsDisagree, message);
+            return Obstacle::stop(Cause::HostsDisagree, message);
         }
         if !view.pmxcfs_writable && !is_lost {
             let message = format!("/etc/pve is not writable on {host}");
-            return Obstacle::stop(Blocker::ReadOnly, message);
+            return Obstacle::stop(Cause::ReadOnly, message);
         }
     }
     Ok(())

@@ -1,7 +1,6 @@
 //! A node of the spec together with its host's report.
 
 use crate::ids::HostName;
-use crate::reason::blocker::Blocker;
 use crate::reason::{Cause, Means, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredNode;
@@ -27,19 +26,19 @@ pub fn present<'a>(
     let host = &node.host;
     let Some(view) = view(node, situation.observed) else {
         return Obstacle::stop(
-            Blocker::HostMissing,
+            Cause::HostMissing,
             format!("there is no PveHost {host}, which the spec names for node {}", node.name),
         );
     };
     if let Claim::Other(owner) = &view.claim {
         return Obstacle::stop(
-            Blocker::HostClaimed,
+            Cause::HostClaimed,
             format!("{host} belongs to the PveCluster {owner}"),
         );
     }
     if view.witness {
         let message = format!("{host} is a witness and cannot be a node of the cluster");
-        return Obstacle::stop(Blocker::HostIsWitness, message);
+        return Obstacle::stop(Cause::HostIsWitness, message);
     }
     check_readable(host, view.unreadable.as_deref())?;
     if has_never_reported(view) {
@@ -47,7 +46,7 @@ pub fn present<'a>(
     }
     if !view.connected {
         return Obstacle::stop(
-            Blocker::HostNotConnected,
+            Cause::HostNotConnected,
             format!("the agent on {host} is not connected"),
         );
     }
@@ -57,7 +56,7 @@ pub fn present<'a>(
              of a renamed member, or correct the spec",
             view.hostname, node.name
         );
-        return Obstacle::stop(Blocker::NameMismatch, message);
+        return Obstacle::stop(Cause::NameMismatch, message);
     }
     Ok(Member { node, view })
 }
@@ -82,7 +81,7 @@ pub fn not_enrolled(situation: Situation<'_>, namespace: &str) -> Obstacle {
 pub fn check_readable(host: &HostName, error: Option<&str>) -> Result<(), Obstacle> {
     let Some(error) = error else { return Ok(()) };
     let message = format!("PveHost {host} is invalid: {error}");
-    Obstacle::stop(Blocker::HostUnreadable, message)
+    Obstacle::stop(Cause::HostUnreadable, message)
 }
 
 /// Whether a host is declared away and its agent is disconnected.
@@ -96,7 +95,7 @@ pub fn sealing_key(host: &HostName, view: Option<&HostView>) -> Result<String, O
         let message = format!(
             "{host} has not yet published the public key that is needed to send it secrets"
         );
-        Obstacle::new(Blocker::SealingKeyMissing, message)
+        Obstacle::new(Cause::SealingKeyMissing, message)
     })
 }
 

@@ -3,8 +3,8 @@
 use super::member::{Member, check_readable};
 use super::state::Baseline;
 use crate::conf::Config;
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 use crate::situation::freshness::{Freshness, split_brain};
 use crate::situation::observed::HostView;
 
@@ -27,7 +27,7 @@ pub fn check_split_brain(config: &Config, known: &[Member<'_>]) -> Result<(), Ob
     let is_current =
         |host: &&HostView| host.freshness(listed.iter().copied()) == Freshness::Current;
     match split_brain(listed.iter().copied().filter(is_current)) {
-        Some(message) => Obstacle::stop(Blocker::NotQuorate, message),
+        Some(message) => Obstacle::stop(Cause::NotQuorate, message),
         None => Ok(()),
     }
 }
@@ -44,12 +44,12 @@ pub fn check_reports_current(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
     let missing = missing(baseline);
     let missing = missing.map(|missing| format!("{missing}; ")).unwrap_or_default();
     let message = format!("{missing}no report from {outdated} since the membership changed");
-    Obstacle::stop(Blocker::NotQuorate, message)
+    Obstacle::stop(Cause::NotQuorate, message)
 }
 
 /// Stops planning if the cluster has quorum without one of the members that should be running.
 pub fn check_complete(baseline: &Baseline<'_>) -> Result<(), Obstacle> {
-    missing(baseline).map_or(Ok(()), |message| Obstacle::stop(Blocker::NotQuorate, message))
+    missing(baseline).map_or(Ok(()), |message| Obstacle::stop(Cause::NotQuorate, message))
 }
 
 fn missing(baseline: &Baseline<'_>) -> Option<String> {

@@ -7,8 +7,8 @@ use crate::change::ConfText;
 use crate::conf::quorum::{expected, is_quorate};
 use crate::conf::{Config, Document};
 use crate::ids::{HostName, LinkNumber, NodeId};
+use crate::reason::Cause;
 use crate::reason::Obstacle;
-use crate::reason::blocker::Blocker;
 
 /// The state of a node in the nodelist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -182,7 +182,7 @@ impl<'a> Baseline<'a> {
     /// Refuses if one of these links is not connected between some pair of running nodes.
     pub fn refuse_link_faults(&self, links: &BTreeSet<LinkNumber>) -> Result<(), Obstacle> {
         match links.iter().find_map(|link| self.link_fault(*link)) {
-            Some(fault) => Obstacle::stop(Blocker::LinkNotConnected, fault),
+            Some(fault) => Obstacle::stop(Cause::LinkNotConnected, fault),
             None => Ok(()),
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{Digest, HostName};
+use crate::ids::Digest;
 
 /// The files of a catalog by their paths below /etc/pve. A file that is only listed is empty.
 pub type Files = BTreeMap<String, String>;
@@ -19,7 +19,6 @@ const NODE_PREFIX: &str = "node.";
 /// A summary of one host's /etc/pve. Its entries are named `KIND/NAME`, such as `alias/web`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Catalog {
     /// The storages, aliases and other things that guests can refer to.
     pub definitions: BTreeMap<String, Settings>,
@@ -34,10 +33,7 @@ pub struct Catalog {
 
 /// What a host's agent reports of its catalog.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CatalogReport {
-    /// The agent or the CRD is too old.
-    Unsupported,
     /// The agent is reading the files.
     Pending,
     /// Reading failed with this message.
@@ -48,7 +44,6 @@ pub enum CatalogReport {
 
 /// A host's catalog, and the losses that its administrator accepts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HostCatalog {
     /// The agent's report.
     pub report: CatalogReport,
@@ -56,24 +51,17 @@ pub struct HostCatalog {
     pub accepted: BTreeSet<String>,
 }
 
-/// The catalogs of a cluster's hosts. A caller that has none plans without this comparison.
-pub type Catalogs = BTreeMap<HostName, HostCatalog>;
-
 impl HostCatalog {
     /// Combines a host's report and spec.
-    #[must_use]
     pub const fn new(report: CatalogReport, accepted: BTreeSet<String>) -> Self {
         Self { report, accepted }
     }
 
     /// The catalog, if it is known.
-    #[must_use]
     pub const fn catalog(&self) -> Option<&Catalog> {
         match &self.report {
             CatalogReport::Read(catalog) => Some(catalog),
-            CatalogReport::Unsupported | CatalogReport::Pending | CatalogReport::Unreadable(_) => {
-                None
-            }
+            CatalogReport::Pending | CatalogReport::Unreadable(_) => None,
         }
     }
 }

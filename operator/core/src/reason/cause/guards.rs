@@ -1,33 +1,34 @@
-//! The help text for each reason why a safety check (guard) refuses a plan. Most refusals indicate
-//! a bug in the planner.
+//! The causes that only a guard raises. Most of them indicate a bug in the planner.
 
-use crate::reason::page::pages;
-use crate::reason::refusal::Refusal;
+use super::row::{Class, causes};
+use crate::reason::page::Page;
 
-pages! { Refusal:
-    EmptyPlan {
+causes! {
+    /// Why a guard refuses a plan, without the details.
+    GuardCause;
+    EmptyPlan: Lasting {
         means: "pvecm-operator's plan for a change has no steps (stages).",
         prevents: "The change would succeed at once without applying the spec.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    WrongGeneration {
+    WrongGeneration: Lasting {
         means: "The plan was made for an older or newer spec: its `metadata.generation` differs.",
         prevents: "An outdated spec would be applied.",
         act: "No action is needed. pvecm-operator makes a plan for the current spec."
     }
-    ParentUnknown {
+    ParentUnknown: Lasting {
         means: "No host has the corosync.conf that the plan starts from.",
         prevents: "A recent manual edit would be silently overwritten.",
         act: "No action is needed. pvecm-operator makes a plan for the current file."
     }
-    TextNotUnderstood {
+    TextNotUnderstood: Lasting {
         means: "The corosync.conf that a planned stage would write cannot be parsed, or corosync \
             and Proxmox VE would parse it differently.",
         prevents: "An invalid config_version crashes corosync on every member at once. An \
             ambiguous line can split the cluster.",
         act: "This is a bug in pvecm-operator. Report it with the condition's message."
     }
-    ConfigInvalid {
+    ConfigInvalid: Lasting {
         means: "A planned corosync.conf has a lint error that the current file does not have, such \
             as an IPv6 address with `ip_version: ipv4`.",
         prevents: "pmxcfs copies the file to every node even if corosync rejects it. corosync then \
@@ -36,53 +37,53 @@ pages! { Refusal:
             address family, first set `totem.ipVersion` to a value that allows both, then move the \
             links."
     }
-    WrongDigest {
+    WrongDigest: Lasting {
         means: "The checksum (digest) in a planned stage does not match the stage's corosync.conf.",
         prevents: "The hosts would mistake a different file for the verified one.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    WrongVersion {
+    WrongVersion: Lasting {
         means: "The version that a planned stage declares differs from the config_version in its \
             corosync.conf.",
         prevents: "pmxcfs copies the file with the higher version to every node, and that could be \
             the wrong file.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    OtherCluster {
+    OtherCluster: Lasting {
         means: "The corosync.conf of a planned stage has another cluster's name.",
         prevents: "corosync applies a new cluster name only when it restarts, and it lets nodes \
             with different cluster names join each other. Two clusters could merge after the next \
             restart.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    VersionNotAbove {
+    VersionNotAbove: Lasting {
         means: "The config_version of a planned stage was already used, or reserved for a \
             rollback.",
         prevents: "If a version is reused or decreases, members can end up with different files \
             that each considers current.",
         act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
     }
-    OtherText {
+    OtherText: Lasting {
         means: "A planned stage that does not write corosync.conf contains a copy of it that \
             differs from the current file.",
         prevents: "A joining host would start with a file that no member has, and would find no \
             peers.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    NoWayBack {
+    NoWayBack: Lasting {
         means: "A planned stage has no corosync.conf to roll back to if it fails.",
         prevents: "A broken new link would stay, and the members that it cut off would remain \
             isolated.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    WrongWayBack {
+    WrongWayBack: Lasting {
         means: "The corosync.conf that a planned stage would roll back to is not the previous file \
             with a new config_version.",
         prevents: "The rollback would be a second, unverified change while the cluster is already \
             failing.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    ViewNotSound {
+    ViewNotSound: Temporary {
         means: "A host is not in the state that the plan assumes, for example connected, quorate \
             and running the current corosync.conf.",
         prevents: "The change would cut off a member that is unreachable, has no quorum, or has a \
@@ -90,20 +91,20 @@ pages! { Refusal:
         act: "Fix the problem that the condition's message names. pvecm-operator then checks the \
             plan again."
     }
-    WrongName {
+    WrongName: Lasting {
         means: "A node's name does not match the host name of any host in the spec.",
         prevents: "Proxmox VE finds its nodelist entry by host name, so pmxcfs would not start on \
             that host.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    WrongGroup {
+    WrongGroup: Lasting {
         means: "The hosts that would have to confirm a planned stage are not exactly the running \
             members.",
         prevents: "The change could count as successful while a member that was not asked is cut \
             off.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    ImportUnsafe {
+    ImportUnsafe: Lasting {
         means: "A host is to join with its guests, but the plan does not import exactly what the \
             host has, or that conflicts with the cluster. Guests, storages or `spec.importGuests` \
             may have changed while the change waited for approval.",
@@ -111,7 +112,7 @@ pages! { Refusal:
         act: "pvecm-operator drops the change and plans the join again. Approve the new change. If \
             the refusal stays although nothing changes, report it as a bug."
     }
-    FormationUnsafe {
+    FormationUnsafe: Lasting {
         means: "A plan that creates a cluster on several hosts at once omits a check or a host, or \
             does not keep the configuration database of the spec's first node.",
         prevents: "The first node's guests could be lost, or the cluster could start with a node \
@@ -119,24 +120,19 @@ pages! { Refusal:
         act: "If the message names versions or clocks, make them equal on all hosts. Otherwise \
             report a bug."
     }
-    MembersMove {
+    MembersMove: Lasting {
         means: "A planned stage removes a running node from the nodelist, or adds nodes to it that \
             the plan does not start in time.",
         prevents: "corosync expects the votes of all listed nodes. If two of them are not running, \
             all members can lose quorum.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    AddressNotOnHost {
-        means: "A planned stage gives a node an address that its host does not have.",
-        prevents: "corosync logs no error, and the node runs alone outside the cluster.",
-        act: "Configure the address on the host, or change the spec."
-    }
-    AddressTwice {
+    AddressTwice: Lasting {
         means: "A planned stage gives two nodes the same address.",
         prevents: "corosync accepts this, and one of the two nodes is silently cut off.",
         act: "This is a bug in pvecm-operator. Report it with the condition's message."
     }
-    ArithmeticUnknown {
+    ArithmeticUnknown: Lasting {
         means: "The change affects votes or members, or stops corosync on a host, while the \
             `quorum` section of corosync.conf has options other than `provider`. Or it changes \
             those options, other than by removing them before a node or a QDevice is added.",
@@ -145,82 +141,71 @@ pages! { Refusal:
         act: "This is a bug in pvecm-operator. Report it with the condition's message. To continue, \
             follow the advice for `QuorumOptionsNotSupported`."
     }
-    NotQuorate {
-        means: "At some point in the plan, the running members would not have a majority of the \
-            votes. Quorum that was forced with `pvecm expected` does not count, because a reload \
-            ends it.",
-        prevents: "Every member would lose quorum. /etc/pve would be read-only, so the rollback \
-            configuration could not be written.",
-        act: "Start the missing members. If they are permanently lost and you ran `pvecm \
-            expected`, stop high availability and run `corosync-cfgtool -R` on a survivor. Quorum \
-            is then lost again, and `kubectl pvecm recover CLUSTER --survivors NODES --dead \
-            NODES --because REASON` restores it permanently."
-    }
-    VotesMoveTooFar {
+    VotesMoveTooFar: Lasting {
         means: "A planned stage changes more than one quorum vote at once.",
         prevents: "While some members have the old nodelist and some the new one, two partitions \
             could both have a majority.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    AddressMoves {
+    AddressMoves: Lasting {
         means: "A planned stage changes an address of an existing link.",
         prevents: "corosync rejects this in a reload. A member that restarts would find no peers \
             at the new address.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    PortMoves {
+    PortMoves: Lasting {
         means: "A planned stage changes the port of an existing link.",
         prevents: "corosync shows the new port but keeps the old socket. A member that restarts \
             later uses the new port and is isolated.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    SharedSocket {
+    SharedSocket: Lasting {
         means: "A planned stage gives a node two links with the same address and port.",
         prevents: "corosync silently uses one socket for both, so the two links fail together.",
         act: "Give the links different ports or networks in the spec. If they already differ, \
             report a bug."
     }
-    CryptoMoves {
+    CryptoMoves: Lasting {
         means: "A planned stage changes the encryption, although the spec does not request it.",
         prevents: "Removing the crypto settings takes effect at once. Cluster traffic would be \
             unencrypted without any warning.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    TokenShrinks {
+    TokenShrinks: Lasting {
         means: "A planned stage shortens the token timeout, although the spec does not request it.",
         prevents: "corosync scales the timeout by the number of nodes on link 0. Without that link \
             the timeout silently shrinks, and a short stall evicts members.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    PingsLate {
+    PingsLate: Lasting {
         means: "A planned stage changes the token timeout, but no later stage checks knet's ping \
             interval and timeout, which derive from it.",
         prevents: "corosync derives the ping times only at the next reload. Until then, link \
             failures are detected according to the old timeout.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    PingsTooRare {
+    PingsTooRare: Lasting {
         means: "A link's ping interval would not be shorter than its ping timeout.",
         prevents: "A working link would go down between pings again and again, and the members \
             would lose contact each time.",
         act: "Set `pingIntervalMillis` below `pingTimeoutMillis`, usually to half of it. An unset \
             value is derived from the token timeout, so set both or neither."
     }
-    NoVerifiedLink {
+    NoVerifiedLink: Temporary {
         means: "A planned stage leaves two nodes without a link between them that is known to \
             work.",
         prevents: "The two nodes would lose contact, and the membership would break. Without any \
             other link, every member would be isolated.",
         act: "Repair the remaining link. pvecm-operator then checks the plan again."
     }
-    ActionMisplaced {
+    ActionMisplaced: Lasting {
         means: "A planned stage gives a host an action, such as creating or joining a cluster, \
             that is not allowed for it at that point.",
         prevents: "For example, a running member that creates a cluster would leave its current \
             one.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    WrongRecipient {
+    WrongRecipient: Lasting {
         means: "The plan would encrypt the authkey or the QDevice key with a public key that is \
             not the receiving host's, or send it to a host that is neither a member nor joining.",
         prevents: "Another machine could read the key. It could then impersonate a member on the \
@@ -229,30 +214,21 @@ pages! { Refusal:
             was not reinstalled, find out who changed its key, and pause the cluster until you \
             know."
     }
-    AuthkeysDiffer {
-        means: "A member's authkey differs from the others, or the change needs its key and it has \
-            not reported one.",
-        prevents: "corosync re-reads the authkey at every reload. A member with a different key is \
-            evicted, and the rest may lose quorum.",
-        act: "Compare the fingerprints in `status.authkey` of the PveHosts. Copy the majority's \
-            /etc/corosync/authkey to the other members in its quorum, with mode 0400. Do not \
-            reload corosync before that."
-    }
-    ExchangeHalf {
+    ExchangeHalf: Lasting {
         means: "A planned authkey rotation leaves out a member, or includes one that would not \
             have received the new key.",
         prevents: "With the new key on two of three hosts, a reload evicts the third or separates \
             the other two. Quorum is then lost for several seconds.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    ExchangeUnwanted {
+    ExchangeUnwanted: Lasting {
         means: "The plan rotates the authkey, although the rotation that the spec requests is \
             already done.",
         prevents: "Every plan would rotate the key again. During each rotation, a manual reload \
             could split the cluster.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    HaActive {
+    HaActive: Temporary {
         means: "The change stops corosync on one or all members, or may briefly cut one off, while \
             a member's HA watchdog is open.",
         prevents: "After about a minute without quorum, every host with an open watchdog is reset \
@@ -262,15 +238,7 @@ pages! { Refusal:
             all nodes and then `systemctl stop pve-ha-crm` on all nodes. The guests keep running, \
             and the change continues about a minute later. Start both services again afterwards."
     }
-    HaCannotDisarm {
-        means: "The plan disarms high availability, but that cannot finish now. An LRM or the CRM \
-            master is not running, or an HA resource is migrating or waiting for recovery.",
-        prevents: "Disarming freezes all HA guests first. If it does not finish, no guest is \
-            recovered for two minutes and the change is rolled back.",
-        act: "Start the daemon that the message names, or wait for the resource. The change then \
-            starts automatically."
-    }
-    TokenOutlastsWatchdog {
+    TokenOutlastsWatchdog: Lasting {
         means: "High availability is in use, and the change raises the token timeout plus \
             `consensus` above 50 s. The token timeout also grows with each node that joins.",
         prevents: "After one node fails, /etc/pve stalls for that time. The watchdog would then \
@@ -279,14 +247,14 @@ pages! { Refusal:
             `totem.consensusMillis`. Without `consensusMillis`, the sum is 2.2 times the token \
             timeout."
     }
-    RollbackOutlastsWatchdog {
+    RollbackOutlastsWatchdog: Lasting {
         means: "High availability is active, and a reload would be rolled back only after more \
             than 40 s.",
         prevents: "If the reload cuts hosts off, their watchdogs would reset them before the \
             rollback restores quorum.",
         act: "Set `rollout.confirmTimeoutSeconds` to 40 or less."
     }
-    DisarmNotNeeded {
+    DisarmNotNeeded: Lasting {
         means: "The plan disarms high availability, but it is no longer active. It was disarmed \
             manually, or its guests were removed after planning.",
         prevents: "The change would re-arm high availability at the end. If it was disarmed for \
@@ -294,31 +262,31 @@ pages! { Refusal:
         act: "No action is needed. pvecm-operator makes a new plan that leaves high availability \
             unchanged."
     }
-    DisarmHalf {
+    DisarmHalf: Lasting {
         means: "A planned stage disarms or arms high availability on only some of the members.",
         prevents: "A member that was left out would not re-arm high availability if the others \
             failed.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    StaysDisarmed {
+    StaysDisarmed: Lasting {
         means: "A plan disarms high availability but does not re-arm it.",
         prevents: "The guests of the next failed host would not be restarted elsewhere.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    Unproven {
+    Unproven: Lasting {
         means: "A planned stage changes something, but has no check (probe) that the change took \
             effect on the hosts.",
         prevents: "The stage would count as successful while a member still uses the old value.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    DropsMember {
+    DropsMember: Lasting {
         means: "A plan removes a node from the nodelist, although the node is still in the spec or \
             was never in it.",
         prevents: "A working node would be cut off from its cluster, together with its guests.",
         act: "If the node was just added to the spec again, or is no longer declared dead, wait \
             for the new plan. Otherwise report a bug."
     }
-    SeveralMove {
+    SeveralMove: Lasting {
         means: "The plan removes more than one node, or removes one and adds another. This also \
             applies if a second leaving member has already stopped.",
         prevents: "Two votes would be missing instead of one. The rest would lose quorum, and the \
@@ -326,7 +294,7 @@ pages! { Refusal:
         act: "Wait for the new plan, which removes a stopped member first. If the refusal \
             persists, report a bug."
     }
-    LeavesReferenced {
+    LeavesReferenced: Lasting {
         means: "The plan removes a host that still has guests, or that jobs, rules or storages \
             still refer to.",
         prevents: "These guests could no longer be started, backed up or migrated, even on the \
@@ -334,26 +302,18 @@ pages! { Refusal:
         act: "Migrate or remove the guests, and remove all references to the host. pvecm-operator \
             then makes a new plan."
     }
-    DeadIsSeen {
-        means: "The plan removes a node that was declared dead, but pvecm-operator, a member or the \
-            witness is still in contact with it.",
-        prevents: "The machine may still run its guests. After its removal, the same guests can be \
-            started elsewhere, and two copies would write to one disk.",
-        act: "Power the machine off, or withdraw the declaration with `kubectl pvecm host back \
-            NAME`. pvecm-operator then makes a new plan."
-    }
-    RescueNotNeeded {
+    RescueNotNeeded: Lasting {
         means: "The plan adds a rescue link, but the members have a link that works.",
         prevents: "The hosts would change corosync.conf without agreeing on the result.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    RescueChangesMore {
+    RescueChangesMore: Lasting {
         means: "The plan adds a rescue link, and also changes or removes other settings.",
         prevents: "The hosts load the file at different times, and would run with different \
             nodes, votes or ciphers.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    RecoveryNotNeeded {
+    RecoveryNotNeeded: Lasting {
         means: "The plan recovers lost quorum, but the remaining members are quorate or have \
             enough votes to be.",
         prevents: "After a needless recovery, two partitions can both have a majority, and each \
@@ -361,7 +321,7 @@ pages! { Refusal:
         act: "No action is needed. pvecm-operator makes a new plan, which removes dead nodes one \
             at a time."
     }
-    WitnessMayVote {
+    WitnessMayVote: Lasting {
         means: "The plan recovers lost quorum, but the witness (the host that runs corosync-qnetd) \
             may still vote. Either it is reachable and its vote would restore quorum, or it is \
             unreachable and was not declared off.",
@@ -370,7 +330,7 @@ pages! { Refusal:
         act: "Restore the witness, and make sure that corosync-qdevice on the remaining members \
             reaches it. If the witness is off, declare that with `kubectl pvecm host away NAME --because REASON`."
     }
-    RecoveryNotWhole {
+    RecoveryNotWhole: Lasting {
         means: "The plan recovers lost quorum, but takes votes from a node that was not declared \
             dead, or leaves a dead node in the nodelist.",
         prevents: "A partition that is still running would be left out, and both sides would act \
@@ -379,16 +339,7 @@ pages! { Refusal:
         act: "This is a bug in pvecm-operator. Report it with the output of `kubectl pvecm plan \
             CLUSTER -o yaml`."
     }
-    StorageShared {
-        means: "A host that becomes standalone shares a storage with the cluster, and \
-            `spec.sharedStorages` of its PveHost does not list it. The storage was added after \
-            planning.",
-        prevents: "Proxmox VE's locks do not work across clusters. Two clusters on one storage can \
-            use the same disk twice and give two guests the same ID.",
-        act: "Remove the node from `nodes` of that storage. If both sides may use the storage, add \
-            it to `spec.sharedStorages` of the PveHost."
-    }
-    AwayIsNeeded {
+    AwayIsNeeded: Lasting {
         means: "The plan changes members, votes, encryption or keys, or stops a daemon, while a \
             member is declared away (temporarily off).",
         prevents: "One vote is already missing. After another vote change or stop, one more \
@@ -397,27 +348,27 @@ pages! { Refusal:
         act: "pvecm-operator waits until the machine returns. If it never will, declare it dead with \
             `kubectl pvecm host dead NAME --because REASON`."
     }
-    NotBuried {
+    NotBuried: Lasting {
         means: "A plan removes a node, but not every member would keep a record of the removal \
             (tombstone) with the node's name, node ID and machine ID.",
         prevents: "A removed machine that boots with its old files would be treated as new. If one \
             member also has an old file, all members lose quorum.",
         act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
     }
-    NodeIdBuried {
+    NodeIdBuried: Lasting {
         means: "A node would get the ID of a removed node.",
         prevents: "The old machine still has that ID on disk. If it boots, two nodes have the same \
             ID, and one of them is evicted.",
         act: "Omit `nodeId` from the spec, or choose an ID that was never used."
     }
-    TombstonesNotHandedOn {
+    TombstonesNotHandedOn: Lasting {
         means: "A joining host would not receive exactly the records of removed nodes (tombstones) \
             that the members have.",
         prevents: "These records would be lost once the older members have left. A removed machine \
             would then be treated as new, and its node ID would be reused.",
         act: "If the refusal persists, report a bug. Otherwise the plan was only outdated."
     }
-    CleansTooMuch {
+    CleansTooMuch: Lasting {
         means: "A plan removes a node from storages or rules, but the node is not leaving, the \
             spec does not allow it, or no other node would be left in the entry.",
         prevents: "A member would lose its storages and guest placement rules. A node list that \
@@ -425,76 +376,69 @@ pages! { Refusal:
         act: "If the refusal persists, report a bug. Otherwise the files were edited after \
             planning."
     }
-    SweepsMember {
+    SweepsMember: Lasting {
         means: "A plan archives a node's directory in /etc/pve and its SSH keys, but the node is \
             still in the nodelist or there is no record of its removal (tombstone).",
         prevents: "A member without its directory in /etc/pve loses its certificates and its \
             guests.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    RestartMissing {
+    RestartMissing: Lasting {
         means: "A planned stage changes a setting that corosync reads only at start, but a member \
             is not restarted afterwards.",
         prevents: "The member would use the old value while its file and cmap show the new one. \
             Its next boot would switch the setting on that host alone.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    StopMissing {
+    StopMissing: Lasting {
         means: "A planned stage changes a setting that requires stopping corosync on all members, \
             but only reloads corosync.",
         prevents: "A reload keeps the old value. The first host to reboot would start with the new \
             one and might be isolated.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    OutageNotNeeded {
+    OutageNotNeeded: Lasting {
         means: "A planned stage stops corosync on all members for a change that does not require \
             it.",
         prevents: "/etc/pve would be read-only for all guests, and high availability would have no \
             quorum, for no reason.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    OldTransport {
-        means: "A plan changes more than the transport of a cluster that runs on udp or udpu.",
-        prevents: "With a second link or a cipher in the file, corosync does not start on these \
-            transports. The effect of a reload there is untested.",
-        act: "Set `totem.transport: Knet`, so that the cluster moves to knet first. If the refusal \
-            persists, report a bug."
-    }
-    TransportUnwanted {
+    TransportUnwanted: Lasting {
         means: "A planned stage changes to a transport that the spec does not request.",
         prevents: "All members would be stopped for an unwanted change. udp and udpu also have no \
             encryption and only one link.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    RiskHidden {
+    RiskHidden: Lasting {
         means: "A planned stage stops corosync, or changes the encryption or the authkey, but \
             declares a lower risk level than that has.",
         prevents: "The change would start automatically although the rollout policy requires \
             approval.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    DatacenterHalf {
+    DatacenterHalf: Lasting {
         means: "A planned stage that edits datacenter.cfg gives the members different edits or \
             other actions too, or the plan has two such stages.",
         prevents: "A host that derives a different file would confirm the wrong content, or cause \
             a rollback on all hosts.",
         act: "This is a bug in pvecm-operator. Please report it."
     }
-    DatacenterReplaced {
+    DatacenterReplaced: Lasting {
         means: "A member's datacenter.cfg is not the file that the plan starts from, or the member \
             has not reported it.",
         prevents: "A recent edit, for example from the web interface, would be silently \
             overwritten.",
         act: "No action is needed. pvecm-operator makes a plan for the current file."
     }
-    DatacenterUnwanted {
+    DatacenterUnwanted: Lasting {
         means: "A planned stage changes a line of datacenter.cfg that the spec does not manage, or \
             sets it to a value that differs from the spec.",
         prevents: "Guest memory, which contains passwords and keys, would be sent unencrypted or \
             over an unintended network.",
         act: "This is a bug in pvecm-operator. Report it with the condition's message."
     }
-    TransferAddress {
+    TransferAddress: Lasting {
         means: "A member does not have exactly one address in the migration or replication \
             network, or shares that address with another member.",
         prevents: "Proxmox VE needs exactly one address per node in that network. No guest could \
@@ -502,7 +446,7 @@ pages! { Refusal:
         act: "Give every node exactly one address in that network, or choose another network in \
             the spec. pvecm-operator then makes a new plan."
     }
-    DeviceCasts {
+    DeviceCasts: Lasting {
         means: "A planned stage adds, changes or removes the QDevice while corosync-qdevice runs \
             on a member.",
         prevents: "While the new file propagates, only some members count the QDevice's votes. If \
@@ -511,7 +455,7 @@ pages! { Refusal:
         act: "If corosync-qdevice was just started manually, wait for a new plan that stops it \
             first. Otherwise report a bug."
     }
-    DeviceWrong {
+    DeviceWrong: Lasting {
         means: "A planned stage configures a QDevice that does not work with these nodes: ffsplit \
             without `votes: 1` or with an odd number of nodes, or nodes that do not have exactly \
             one vote each.",
@@ -520,14 +464,14 @@ pages! { Refusal:
             failure.",
         act: "This is a bug in pvecm-operator. Report it with the condition's message."
     }
-    DeviceUnwanted {
+    DeviceUnwanted: Lasting {
         means: "A planned stage configures a QDevice with an address or an algorithm that does not \
             match the spec.",
         prevents: "An unknown machine would decide which partition survives a split.",
         act: "If the witness's address has just changed, wait for the new plan. Otherwise report a \
             bug."
     }
-    CertificateForeign {
+    CertificateForeign: Lasting {
         means: "A planned stage gives a host the wrong QDevice certificate, or starts \
             corosync-qdevice without one. The certificate must come from the QNetd server in the \
             spec, name this cluster, and be either requested by the host or stored in the Secret.",

@@ -1,15 +1,19 @@
 //! Why a plan is refused. Stages are counted from 1.
 
+mod cause;
+
 use ipnet::IpNet;
 
-use super::compat::blames_ip_version;
+use super::cause::Cause;
 use super::cure::{Cure, Field};
+use super::obstacle::Obstacle;
+use super::phrases::blames_ip_version;
 use super::step::{STEP, Step};
 use crate::conf::{Cipher, Hash, Transport};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
 use crate::pve::ha::{DisarmObstacle, MAX_CONFIRM_TIMEOUT_SECS, MAX_STALL_MILLIS, STOP_BY_HAND};
 
-/// Why a safety check (guard) refused a plan. The variant's name is the condition's reason.
+/// Why a safety check (guard) refused a plan.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// A plan without stages would count as done at once.
@@ -101,6 +105,24 @@ pub enum Refusal {
         host: HostName,
         /// What is wrong with it.
         why: &'static str,
+    },
+    /// A host is in a state for which the planner has a cause.
+    #[error("{host} {why}")]
+    OfHost {
+        /// That cause.
+        cause: Cause,
+        /// The host.
+        host: HostName,
+        /// What is wrong with it.
+        why: &'static str,
+    },
+    /// A setting that the spec does not manage would be lost.
+    #[error("stage {stage}: its corosync.conf would lose `{key}`, which the spec does not manage")]
+    KeyWouldBeLost {
+        /// The stage.
+        stage: usize,
+        /// The key.
+        key: String,
     },
     /// A node's name is not its host's name.
     #[error("stage {stage}: no host in the spec has the host name `{name}`")]
@@ -583,15 +605,15 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// The prefix of every refusal message. It distinguishes a refused plan from a failure to plan
-    /// (blocker) with the same reason name.
-    pub const BEGINS: &str = super::compat::REFUSED;
+    /// The prefix of every refusal message.
+    pub const BEGINS: &str = "the plan is refused: ";
 
-    /// Stands for the lint code if [`Self::ConfigInvalid`] is about a key that the file has lost.
-    pub(super) const LOST_KEY: &str = "lost-key";
+    /// A refusal because of the state of a host. `why` continues a sentence that begins with its name.
+    pub(crate) fn of_host(cause: Cause, host: &HostName, why: &'static str) -> Self {
+        Self::OfHost { cause, host: host.clone(), why }
+    }
 
     /// Returns the message, including the prefix.
-    #[must_use]
     pub fn sentence(&self) -> String {
         format!("{}{self}", Self::BEGINS)
     }
@@ -600,9 +622,6 @@ impl Refusal {
     /// are a bug of the planner or end by themselves.
     pub(crate) fn template(&self) -> (String, Option<Cure>) {
         let (template, cure) = match self {
-            Self::ConfigInvalid { stage, code: Self::LOST_KEY, message } => {
-                return (format!("stage {stage}: its corosync.conf {message}"), None);
-            }
             Self::ConfigInvalid { stage, code, message } => {
                 let error = format!(
                     "stage {stage}: its corosync.conf has the lint error {code}: {message}"
@@ -657,16 +676,11 @@ impl Refusal {
         let (template, cure) = self.template();
         Step::sentence(&Step::fill_with_verbs(&template, cure))
     }
+}
 
-    /// Whether the cause may be temporary, so that waiting can be enough.
-    #[must_use]
-    pub const fn may_pass(&self) -> bool {
-        matches!(
-            self,
-            Self::ViewNotSound { .. }
-                | Self::NoVerifiedLink { .. }
-                | Self::HaActive { .. }
-                | Self::HaCannotDisarm { .. }
-        )
+impl From<&Refusal> for Obstacle {
+    fn from(refusal: &Refusal) -> Self {
+        let (template, cure) = refusal.template();
+        Self::new(refusal.cause(), format!("{}{template}", Refusal::BEGINS)).cured_by(cure)
     }
 }
