@@ -1,4 +1,5 @@
-# Runs every test, including the scenarios that are too long for a pull request.
+# Runs every test, including the scenarios that are too long for a pull request, and new seeds of the
+# simulation.
 name: nightly
 on:
   schedule:
@@ -42,3 +43,23 @@ jobs:
     - run: .ci/run --all --shard "$SHARD"
       env:
         SHARD: ${{ matrix.shard }}
+  seeds:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      image: debian:trixie
+    defaults:
+      run: {shell: bash}
+    steps:
+    - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
+    - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
+      with:
+        persist-credentials: false
+    - uses: ./.github/actions/setup
+    # Each day has its own range, so no seed repeats.
+    - run: |
+        seeds=2000
+        day=$(($(date +%s) / 86400))
+        from=$((day * seeds))
+        echo "seeds $from to $((from + seeds - 1))"
+        cargo xtask sim --from "$from" --seeds "$seeds"
