@@ -34,7 +34,7 @@
       printf '[RULES]\nIN ACCEPT -p tcp -dport 443\n' > /etc/pve/firewall/101.fw
   - {on: [n1, n2, n3, n4], until: iptables-save | grep PVEFW-HOST-IN}
   - rememberGuestsOf: [n1]
-  - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --yes
+  - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --allow-lost-settings --yes
 
 # The guests under HA have no disk, so that every node can start them.
 - name: guests
@@ -90,7 +90,7 @@
   do:
   - {on: [n4], sh: "sh /var/lib/pvecm-acceptance/vm 401 {STORAGE}:1 --name own --onboot 1; qm start 401"}
   - rememberGuestsOf: [n4]
-  - run: node add root@n4 --with-guests --allow-host-edits --yes
+  - run: node add root@n4 --with-guests --allow-host-edits --allow-lost-settings --yes
 
 - name: qdevice-add
   needs: [witness, fourth-node]
