@@ -25,7 +25,7 @@ impl Problem {
     /// The next step as data.
     pub fn next_steps(&self) -> Vec<Step> {
         let steps: Option<Vec<_>> = self.steps.iter().map(|stored| self.step(stored)).collect();
-        // The sentence has an unknown precondition too, which must not get lost.
+        // Show the sentence if there are no steps, or if one has an unknown precondition.
         let steps = steps.filter(|steps| !steps.is_empty() || self.next.is_empty());
         steps.unwrap_or_else(|| vec![Step::new(&self.next, Means::Manual)])
     }

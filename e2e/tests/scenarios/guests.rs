@@ -27,7 +27,7 @@ fn a_running_guest_survives_restores_and_the_deletion_of_its_directory() -> Resu
     n2.sh("qm create 101 --name web --memory 32 --net0 virtio,bridge=vmbr0; qm start 101")?;
     n3.sh(&start_container(301, r"hostname: db\nnet0: name=eth0,bridge=vmbr0"))?;
     let before_migration = recorded_moment(&lab, "301")?;
-    // A guest without a system never releases a card, so it loses net0 while it is stopped.
+    // A guest without an operating system never confirms a hot-unplug, so it is stopped first.
     n2.sh("qm stop 101; qm set 101 --delete net0; qm start 101")?;
     n2.sh("qm set 101 --cores 64; qm migrate 101 n3 --online")?;
 

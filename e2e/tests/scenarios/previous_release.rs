@@ -1,4 +1,4 @@
-//! An upgrade from the previous release, one component at a time, and the manual's way back. At every step
+//! An upgrade from the previous release, one component at a time, and the documented downgrade. At every step
 //! the cluster stays unchanged and can be changed.
 
 use std::path::Path;
@@ -45,7 +45,7 @@ fn each_component_works_with_the_previous_release() -> Result<()> {
         manages(&lab, priority).with_context(|| format!("the present agent on {host}"))?;
     }
 
-    // The way back has the agents first, and then the operator. The CRDs stay.
+    // Downgrade the agents first, and then the operator. The CRDs stay.
     for host in HOSTS {
         install(&lab, host, &previous.package())?;
     }

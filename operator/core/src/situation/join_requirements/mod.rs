@@ -32,7 +32,7 @@ pub struct Fitness {
     pub name_addresses: Option<BTreeSet<IpAddr>>,
     /// Nothing listens on the SSH port.
     pub lacks_ssh: bool,
-    /// Why sshd refuses root's key. `None`: it accepts the key.
+    /// Why sshd refuses root's key. `None` if no refusal is reported.
     pub root_login_refusal: Option<String>,
     /// Names of other nodes that this machine resolves to the wrong address.
     pub stray_names: Vec<StrayName>,
