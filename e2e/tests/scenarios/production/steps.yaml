@@ -44,14 +44,16 @@
   short: true
   members: [n1, n2, n3]
   do:
+  # HA migrates these two. The real `qm set` gives each its uid, which a migration would add otherwise.
+  # With the default memory, a migration of QEMU exceeds the mappings of a host with its own kernel.
+  - {on: [n1], sh: "echo 'cores: 1' > /etc/pve/local/qemu-server/100.conf; qm set 100 --memory 32"}
+  - {on: [n3], sh: "echo 'cores: 1' > /etc/pve/local/qemu-server/300.conf; qm set 300 --memory 32"}
   - on: [n1]
     sh: |
       cd /etc/pve
-      echo 'cores: 1' > nodes/n1/qemu-server/100.conf
       printf 'name: mail\nonboot: 1\n' > nodes/n2/qemu-server/201.conf
       printf 'hostname: db\nonboot: 1\n' > nodes/n2/lxc/202.conf
       printf '[RULES]\nIN ACCEPT -p tcp -dport 25\n' > firewall/201.fw
-      echo 'cores: 1' > nodes/n3/qemu-server/300.conf
       printf 'name: files\nonboot: 1\n' > nodes/n3/qemu-server/301.conf
       printf 'vzdump: nightly\n\tschedule 02:00\n\tnode n2\n\tstorage backup\n\tvmid 201,202\n' > jobs.cfg
       printf 'vm: 100\n\nvm: 300\n' > ha/resources.cfg
