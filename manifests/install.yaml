@@ -3380,6 +3380,11 @@ spec:
                       minimum: 0
                       nullable: true
                       type: integer
+                    localTime:
+                      description: The node's local time of a reboot, as in `headline`.
+                      maxLength: 64
+                      nullable: true
+                      type: string
                     next:
                       description: The next step. Commands are between backticks.
                         The history keeps it only for reboots.
@@ -3412,8 +3417,7 @@ spec:
                       nullable: true
                       type: string
                     steps:
-                      description: The parts of `next`, for programs. Absent if an
-                        earlier release has found the problem.
+                      description: The parts of `next`, for programs.
                       items:
                         description: A part of a problem's next step. Without a command,
                           it is work that its text describes.
@@ -3455,7 +3459,6 @@ spec:
                       type: array
                     timeline:
                       description: The lines of a reboot's `evidence`, for programs.
-                        Absent if an earlier release has found it.
                       items:
                         description: An event that has led to a reboot, or a remark
                           on those events.
@@ -3522,6 +3525,11 @@ spec:
                       minimum: 0
                       nullable: true
                       type: integer
+                    localTime:
+                      description: The node's local time of a reboot, as in `headline`.
+                      maxLength: 64
+                      nullable: true
+                      type: string
                     next:
                       description: The next step. Commands are between backticks.
                         The history keeps it only for reboots.
@@ -3554,8 +3562,7 @@ spec:
                       nullable: true
                       type: string
                     steps:
-                      description: The parts of `next`, for programs. Absent if an
-                        earlier release has found the problem.
+                      description: The parts of `next`, for programs.
                       items:
                         description: A part of a problem's next step. Without a command,
                           it is work that its text describes.
@@ -3597,7 +3604,6 @@ spec:
                       type: array
                     timeline:
                       description: The lines of a reboot's `evidence`, for programs.
-                        Absent if an earlier release has found it.
                       items:
                         description: An event that has led to a reboot, or a remark
                           on those events.
@@ -4093,6 +4099,11 @@ spec:
                     maximum: 64
                     minimum: 1
                     type: integer
+                  unusablePath:
+                    description: The host has refused the stage because a network
+                      path or an address is unusable. The operator does not retry
+                      such a change.
+                    type: boolean
                 required:
                 - change
                 - changeDigest
@@ -4521,6 +4532,11 @@ spec:
                             maximum: 64
                             minimum: 1
                             type: integer
+                          unusablePath:
+                            description: The host has refused the stage because a
+                              network path or an address is unusable. The operator
+                              does not retry such a change.
+                            type: boolean
                         required:
                         - change
                         - changeDigest
@@ -4628,6 +4644,12 @@ spec:
                               minimum: 0
                               nullable: true
                               type: integer
+                            localTime:
+                              description: The node's local time of a reboot, as in
+                                `headline`.
+                              maxLength: 64
+                              nullable: true
+                              type: string
                             next:
                               description: The next step. Commands are between backticks.
                                 The history keeps it only for reboots.
@@ -4661,8 +4683,7 @@ spec:
                               nullable: true
                               type: string
                             steps:
-                              description: The parts of `next`, for programs. Absent
-                                if an earlier release has found the problem.
+                              description: The parts of `next`, for programs.
                               items:
                                 description: A part of a problem's next step. Without
                                   a command, it is work that its text describes.
@@ -4706,7 +4727,7 @@ spec:
                               type: array
                             timeline:
                               description: The lines of a reboot's `evidence`, for
-                                programs. Absent if an earlier release has found it.
+                                programs.
                               items:
                                 description: An event that has led to a reboot, or
                                   a remark on those events.
@@ -5324,7 +5345,8 @@ spec:
                     description: '`ha-manager` is installed and supports `disarm-ha`.'
                     type: boolean
                   disarmObstacle:
-                    description: Why high availability cannot be disarmed now.
+                    description: Why `disarm-ha` would not finish, as one host sees
+                      it.
                     enum:
                     - LrmStopped
                     - CrmStopped
@@ -5444,6 +5466,11 @@ spec:
                           minimum: 0
                           nullable: true
                           type: integer
+                        localTime:
+                          description: The node's local time of a reboot, as in `headline`.
+                          maxLength: 64
+                          nullable: true
+                          type: string
                         next:
                           description: The next step. Commands are between backticks.
                             The history keeps it only for reboots.
@@ -5477,8 +5504,7 @@ spec:
                           nullable: true
                           type: string
                         steps:
-                          description: The parts of `next`, for programs. Absent if
-                            an earlier release has found the problem.
+                          description: The parts of `next`, for programs.
                           items:
                             description: A part of a problem's next step. Without
                               a command, it is work that its text describes.
@@ -5520,7 +5546,6 @@ spec:
                           type: array
                         timeline:
                           description: The lines of a reboot's `evidence`, for programs.
-                            Absent if an earlier release has found it.
                           items:
                             description: An event that has led to a reboot, or a remark
                               on those events.
@@ -6250,6 +6275,11 @@ spec:
                           description: What the agent has found when it tried an intent
                             on copies of its files, and searched for other users.
                           properties:
+                            gatewayRefusal:
+                              description: Why the host needs `spec.management.gateway`.
+                              maxLength: 1024
+                              nullable: true
+                              type: string
                             intent:
                               description: The question.
                               properties:
@@ -6587,6 +6617,10 @@ spec:
                       - Lossy
                       - Broken
                       type: string
+                    flaps:
+                      description: The link counts as `Lossy` because it keeps going
+                        down.
+                      type: boolean
                     link:
                       description: The link's number, 0 to 7.
                       format: int32

@@ -28,16 +28,14 @@ pub use guest_changes::{GuestChange, GuestChangeKind, GuestRestore};
 pub use guest_import::{
     CatalogDefinition, CatalogGuests, HostCatalog, HostStorage, PendingImport, StorageScope,
 };
-pub use guest_table::{GuestNeed, GuestNeedKind, HaStanding, HostGuestTable, NodeGuests};
+pub use guest_table::{GuestNeed, HaStanding, HostGuestTable, NeedKind, NodeGuests};
 pub use ha::{DisarmObstacle, HaState, HostHa};
 pub use health::{
     DaemonWarning, GuestWritten, HostHealth, HostInterface, HostNotifications, HostTrials,
     LinkOutages, NotificationTest, PathResult, PathTest,
 };
 pub use link::{DuplicateAddress, HostLinkFault, HostMeasured, LinkClass, MeasuredWay};
-pub use lost_writes::{
-    FileWritten, HistoryItem, IdleDatabase, LostWrite, UnsharedWrite, WriteConflict,
-};
+pub use lost_writes::{Conflict, FileWritten, HistoryItem, IdleDatabase, LostWrite, UnsharedWrite};
 pub use memory::ClusterMemory;
 pub use qdevice::{
     ConnectedNodes, HostCertificate, HostDevice, HostWitness, IssuedCertificate, ServedCluster,

@@ -2,6 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
+pub use pvecm_core::rollout::maintenance::MaintenanceState;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -110,23 +111,6 @@ pub struct CephReport {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256), inner(length(max = 80)))]
     pub noout_osds: Option<Vec<String>>,
-}
-
-/// The state of a node's maintenance.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum MaintenanceState {
-    /// The node must stay up for now.
-    Refused,
-    /// Its agent has not answered yet.
-    Checking,
-    /// HA moves its guests.
-    Evacuating,
-    /// It may go down.
-    Granted,
-    /// The request was withdrawn, and the node is not healthy yet.
-    Returning,
-    /// It has not returned in time.
-    Overdue,
 }
 
 /// What the operator asks the agent of a node in maintenance.

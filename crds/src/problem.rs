@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
 use pvecm_core::health::Code;
+pub use pvecm_core::health::Severity;
 use pvecm_core::health::last_boot::LISTED_SECS;
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Something that is wrong, with one next step.
@@ -45,15 +45,19 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub evidence: String,
-    /// The lines of a reboot's `evidence`, for programs. Absent if an earlier release has found it.
+    /// The lines of a reboot's `evidence`, for programs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20))]
     pub timeline: Vec<TimelineEntry>,
+    /// The node's local time of a reboot, as in `headline`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64))]
+    pub local_time: Option<String>,
     /// The next step. Commands are between backticks. The history keeps it only for reboots.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub next: String,
-    /// The parts of `next`, for programs. Absent if an earlier release has found the problem.
+    /// The parts of `next`, for programs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub steps: Vec<ProblemStep>,
@@ -101,19 +105,6 @@ pub struct ProblemStep {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 1024)))]
     pub nodes: Vec<String>,
-}
-
-/// How urgent a problem is, the most urgent first.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-pub enum Severity {
-    /// The cluster has no quorum because of it, or has a split brain.
-    Critical,
-    /// Something does not work.
-    Warning,
-    /// Everything works, but the cluster survives fewer failures than it could.
-    Risk,
 }
 
 impl Problem {

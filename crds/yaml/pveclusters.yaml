@@ -1399,6 +1399,11 @@ spec:
                       minimum: 0.0
                       nullable: true
                       type: integer
+                    localTime:
+                      description: The node's local time of a reboot, as in `headline`.
+                      maxLength: 64
+                      nullable: true
+                      type: string
                     next:
                       description: The next step. Commands are between backticks. The history keeps it only for reboots.
                       maxLength: 1024
@@ -1426,7 +1431,7 @@ spec:
                       nullable: true
                       type: string
                     steps:
-                      description: The parts of `next`, for programs. Absent if an earlier release has found the problem.
+                      description: The parts of `next`, for programs.
                       items:
                         description: A part of a problem's next step. Without a command, it is work that its text describes.
                         properties:
@@ -1464,7 +1469,7 @@ spec:
                       maxItems: 16
                       type: array
                     timeline:
-                      description: The lines of a reboot's `evidence`, for programs. Absent if an earlier release has found it.
+                      description: The lines of a reboot's `evidence`, for programs.
                       items:
                         description: An event that has led to a reboot, or a remark on those events.
                         properties:
@@ -1524,6 +1529,11 @@ spec:
                       minimum: 0.0
                       nullable: true
                       type: integer
+                    localTime:
+                      description: The node's local time of a reboot, as in `headline`.
+                      maxLength: 64
+                      nullable: true
+                      type: string
                     next:
                       description: The next step. Commands are between backticks. The history keeps it only for reboots.
                       maxLength: 1024
@@ -1551,7 +1561,7 @@ spec:
                       nullable: true
                       type: string
                     steps:
-                      description: The parts of `next`, for programs. Absent if an earlier release has found the problem.
+                      description: The parts of `next`, for programs.
                       items:
                         description: A part of a problem's next step. Without a command, it is work that its text describes.
                         properties:
@@ -1589,7 +1599,7 @@ spec:
                       maxItems: 16
                       type: array
                     timeline:
-                      description: The lines of a reboot's `evidence`, for programs. Absent if an earlier release has found it.
+                      description: The lines of a reboot's `evidence`, for programs.
                       items:
                         description: An event that has led to a reboot, or a remark on those events.
                         properties:

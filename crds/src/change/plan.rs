@@ -1,6 +1,7 @@
 //! The API form of a plan. The maps of `pvecm-core` become lists of keyed entries here.
 
 use kube::KubeSchema;
+pub use pvecm_core::change::{Course, Risk};
 use pvecm_core::ids::Digest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -66,21 +67,6 @@ pub struct Parent {
     pub digest: String,
 }
 
-/// The worst impact that a change can have on the cluster's workloads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Risk {
-    /// Nothing stops.
-    Live,
-    /// corosync restarts on one host at a time.
-    NodeRestart,
-    /// The whole cluster temporarily loses quorum.
-    Outage,
-    /// Nodes that were declared dead lose their votes, or a rescue link is added.
-    Recovery,
-    /// The cluster is dissolved into standalone hosts.
-    Dissolution,
-}
-
 /// One step that is safe for the whole cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
@@ -137,25 +123,6 @@ pub struct StageLimits {
     /// Maximum packet loss in percent.
     #[schemars(range(min = 0, max = 100))]
     pub loss_percent: i32,
-}
-
-/// The type of a stage.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Course {
-    /// Each host in `actions` acts, confirms and rolls back on its own.
-    Local,
-    /// The group prepares, one member writes `config` through pmxcfs, and all members confirm.
-    Write,
-    /// The joining hosts start corosync, and the members in `group` watch them join. In a new
-    /// cluster, `group` is the first node, which starts in this stage too.
-    Start,
-    /// The member in `joining` restarts corosync, and those in `group` watch it return.
-    Restart,
-    /// The agents in `group` agree to start. Then every member stops corosync, writes `config` to
-    /// its local disk and starts corosync again. /etc/pve is updated when all members are back.
-    Outage,
-    /// The group prepares, one member edits datacenter.cfg through pmxcfs, and all members confirm.
-    Datacenter,
 }
 
 /// A host and its corosync node ID.

@@ -2,7 +2,8 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
-use schemars::JsonSchema;
+pub use pvecm_core::change::StageResult;
+pub use pvecm_core::rollout::Outcome;
 use serde::{Deserialize, Serialize};
 
 /// The progress of the change. Written by the operator.
@@ -78,23 +79,6 @@ pub struct HostProgress {
     pub message: String,
 }
 
-/// The result of a stage on one host.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum StageResult {
-    /// The host has accepted and prepared the stage. Nothing has changed yet.
-    Prepared,
-    /// The host runs its actions or waits for the stage's checks (probes) to pass.
-    Acting,
-    /// The stage is applied on all hosts.
-    Confirmed,
-    /// The old configuration is active again, with a higher `config_version`.
-    RolledBack,
-    /// The stage did not start, and nothing changed.
-    Refused,
-    /// The stage is neither applied nor rolled back. An administrator must intervene.
-    Failed,
-}
-
 /// A secret for one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
@@ -119,27 +103,10 @@ pub struct CertificateFor {
     pub certificate: String,
 }
 
-/// How the change ended. `Succeeded`: every stage is applied on every host. `RolledBack`: one stage
-/// failed and was rolled back; earlier stages remain applied. `Superseded`: it was dropped in
-/// favour of a newer desired state. `Failed`: it is neither applied nor rolled back, and an
-/// administrator must intervene.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Outcome {
-    /// Every stage is applied on every host.
-    Succeeded,
-    /// One stage failed and was rolled back. Earlier stages remain applied.
-    RolledBack,
-    /// The change was dropped in favour of a newer desired state.
-    Superseded,
-    /// The change is neither applied nor rolled back. An administrator must intervene.
-    Failed,
-}
-
 impl PveChangeStatus {
     /// Returns a host's reason, if it has voted to roll this stage back and has not finished.
     pub fn rollback_vote(&self, host: &str, stage: i32) -> Option<&str> {
         let own = self.hosts.iter().find(|it| it.host == host && it.stage == stage)?;
-        let result = pvecm_core::change::StageResult::from(own.result);
-        result.is_rollback_vote(&own.message).then_some(&own.message)
+        own.result.is_rollback_vote(&own.message).then_some(&own.message)
     }
 }

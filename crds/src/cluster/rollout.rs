@@ -1,5 +1,6 @@
 //! Rollout settings. None of them is written to corosync.conf, so each can have a default.
 
+pub use pvecm_core::situation::desired::{Approval, Drift, MaxRisk, Removal};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -56,28 +57,6 @@ impl Default for Rollout {
     }
 }
 
-/// Whether changes start automatically.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Approval {
-    /// Changes up to `maxRisk` start automatically.
-    #[default]
-    Automatic,
-    /// Every change waits for `kubectl pvecm approve`.
-    Manual,
-}
-
-/// The highest risk that starts without approval.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum MaxRisk {
-    /// Nothing stops.
-    #[default]
-    Live,
-    /// corosync restarts on one host at a time.
-    NodeRestart,
-    /// The whole cluster temporarily loses quorum.
-    Outage,
-}
-
 /// How to handle HA before a change that can stall the cluster.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum HighAvailability {
@@ -86,26 +65,6 @@ pub enum HighAvailability {
     /// Run `disarm-ha` before the change and `arm-ha` afterwards.
     #[default]
     Disarm,
-}
-
-/// How to handle manual edits.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Drift {
-    /// Revert edits of managed settings, and differences between a host's files and its daemon.
-    #[default]
-    Correct,
-    /// Report the difference, and revert nothing until the spec requests a change.
-    Report,
-}
-
-/// How to handle references to a leaving node.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Removal {
-    /// The references block the removal.
-    #[default]
-    RefuseIfReferenced,
-    /// The operator removes the node from lists that also name other nodes.
-    CleanReferences,
 }
 
 /// What to do if a setting that the operator has changed leaves the spec. `Revert` (default): an ordinary

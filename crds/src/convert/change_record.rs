@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use kube::ResourceExt as _;
-use pvecm_core::change::{PlanIdentity, StageResult};
+use pvecm_core::change::PlanIdentity;
 use pvecm_core::ids::ChangeNumber;
 use pvecm_core::rollout::{ChangeRecord, OpenChange, Relayed};
 
@@ -64,8 +64,7 @@ pub fn open_change(
         overtaken: changes.iter().any(is_newer),
         secrets: status.sealed.iter().cloned().map(Into::into).collect(),
         certificates: status.certificates.iter().cloned().map(Into::into).collect(),
-        shows_rollback: is_voted_down
-            || results.any(|host| StageResult::from(host.result).is_against()),
+        shows_rollback: is_voted_down || results.any(|host| host.result.is_against()),
     }))
 }
 
@@ -78,9 +77,9 @@ pub(super) fn change_record(change: &PveChange, cluster: Option<&PveCluster>) ->
         name: change.name_any(),
         is_own: is_own(change, cluster),
         generation: plan.generation,
-        summary: plan.summary.clone(),
+        number: ChangeNumber(change.spec.number.unsigned_abs()),
         disarms_ha: actions.any(|action| matches!(action, Action::DisarmHa {})),
-        outcome: change.outcome().map(Into::into),
+        outcome: change.outcome(),
         message: message.unwrap_or_default(),
         has_finalizer: change.finalizers().iter().any(|name| name == CHANGE_FINALIZER),
         is_deleted: change.metadata.deletion_timestamp.is_some(),

@@ -15,8 +15,7 @@ use pvecm_core::conf::LinkOptions;
 use pvecm_core::ids::{IdError, LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Limits;
 use pvecm_core::situation::desired::{
-    Approval, DesiredCluster, DesiredLink, DesiredNode, Drift, HighAvailability, InvalidSpec,
-    MaxRisk, Removal, Rollout,
+    DesiredCluster, DesiredLink, DesiredNode, HighAvailability, InvalidSpec, Rollout,
 };
 
 pub(super) use self::host_setup::host_setup;
@@ -72,29 +71,16 @@ fn rollout(cluster: &PveCluster) -> Result<Rollout, InvalidSpec> {
     let wanted = &cluster.spec.rollout;
     let timeout = wanted.confirm_timeout_seconds;
     Ok(Rollout {
-        approval: match wanted.approval {
-            cluster::Approval::Automatic => Approval::Automatic,
-            cluster::Approval::Manual => Approval::Manual,
-        },
-        max_risk: match wanted.max_risk {
-            cluster::MaxRisk::Live => MaxRisk::Live,
-            cluster::MaxRisk::NodeRestart => MaxRisk::NodeRestart,
-            cluster::MaxRisk::Outage => MaxRisk::Outage,
-        },
+        approval: wanted.approval,
+        max_risk: wanted.max_risk,
         high_availability: if cluster.may_disarm() {
             HighAvailability::Disarm
         } else {
             HighAvailability::RequireIdle
         },
         confirm_timeout_secs: number("spec.rollout.confirmTimeoutSeconds", timeout)?,
-        drift: match wanted.drift {
-            cluster::Drift::Correct => Drift::Correct,
-            cluster::Drift::Report => Drift::Report,
-        },
-        removal: match wanted.removal {
-            cluster::Removal::RefuseIfReferenced => Removal::RefuseIfReferenced,
-            cluster::Removal::CleanReferences => Removal::CleanReferences,
-        },
+        drift: wanted.drift,
+        removal: wanted.removal,
         paused: wanted.paused,
     })
 }

@@ -2,14 +2,14 @@
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use pvecm_core::pve::history::guest::{Event, EventKind};
-use pvecm_core::pve::history::loss::{self, Conflict, LossDetails, Removal, Writing};
+use pvecm_core::pve::history::guest::Event;
+use pvecm_core::pve::history::loss::{self, LossDetails, Removal, Writing};
 use pvecm_core::pve::history::paths::Item;
 use pvecm_core::pve::history::{self, HistoryReport};
 
 use crate::host::{
-    FileWritten, GuestChange, GuestChangeKind, GuestRestore, HistoryItem, HostHealth, IdleDatabase,
-    LostWrite, UnsharedWrite, WriteConflict,
+    FileWritten, GuestChange, GuestRestore, HistoryItem, HostHealth, IdleDatabase, LostWrite,
+    UnsharedWrite,
 };
 
 impl HostHealth {
@@ -40,13 +40,7 @@ impl From<&Event> for GuestChange {
             name: event.name.as_ref().map(short),
             node: short(&event.node),
             time: Time(Timestamp::from_second(event.time_secs).unwrap_or_default()),
-            kind: match event.kind {
-                EventKind::Created => GuestChangeKind::Created,
-                EventKind::Changed => GuestChangeKind::Changed,
-                EventKind::Moved => GuestChangeKind::Moved,
-                EventKind::Deleted => GuestChangeKind::Deleted,
-                EventKind::Restored => GuestChangeKind::Restored,
-            },
+            kind: event.kind,
             settings: event.settings.clone(),
             follows_gap: event.follows_gap,
             restore: offer.map(|offer| GuestRestore {
@@ -87,10 +81,7 @@ fn lost_write_to_api(write: &loss::LostWrite) -> LostWrite {
     LostWrite {
         id: write.id.clone(),
         item: item_to_api(&write.item),
-        conflict: write.conflict.map(|conflict| match conflict {
-            Conflict::BothChanged => WriteConflict::BothChanged,
-            Conflict::IdInUse => WriteConflict::IdInUse,
-        }),
+        conflict: write.conflict,
         lost: written(&write.lost),
         current: write.current.as_ref().map(written),
         deleted: false,
@@ -109,10 +100,7 @@ pub(super) fn lost_write_to_core(write: &LostWrite) -> Option<loss::LostWrite> {
     Some(loss::LostWrite {
         id: write.id.clone(),
         item: item_to_core(&write.item)?,
-        conflict: write.conflict.map(|conflict| match conflict {
-            WriteConflict::BothChanged => Conflict::BothChanged,
-            WriteConflict::IdInUse => Conflict::IdInUse,
-        }),
+        conflict: write.conflict,
         lost: writing(&write.lost),
         current: write.current.as_ref().map(writing),
     })

@@ -26,7 +26,7 @@ fn storage_to_core(storage: &HostStorage) -> Result<Storage, ConvertError> {
     let HostStorage { name, scope, digest, content, used } = storage;
     Ok(Storage {
         name: name.clone(),
-        scope: (*scope).into(),
+        scope: *scope,
         digest: id("status.storages.digest", digest)?,
         content: content.iter().cloned().collect(),
         is_used: *used,
@@ -38,7 +38,7 @@ impl From<&Storage> for HostStorage {
     fn from(Storage { name, scope, digest, content, is_used }: &Storage) -> Self {
         Self {
             name: name.chars().take(128).collect(),
-            scope: (*scope).into(),
+            scope: *scope,
             digest: digest.to_string(),
             content: content.iter().cloned().collect(),
             used: *is_used,

@@ -17,7 +17,7 @@ fn ids_from_core(ids: &BTreeSet<u32>) -> Vec<i32> {
 
 pub(super) fn guest_report(table: &HostGuestTable) -> GuestReport {
     let need = |GuestNeed { kind, name, nodes, guests }: &GuestNeed| {
-        let need = Need { kind: (*kind).into(), name: name.clone(), nodes: nodes.clone() };
+        let need = Need { kind: *kind, name: name.clone(), nodes: nodes.clone() };
         (need, ids_to_core(guests))
     };
     let node = |node: &NodeGuests| {
@@ -67,7 +67,7 @@ impl From<&Standing> for HaStanding {
 impl From<&GuestReport> for HostGuestTable {
     fn from(report: &GuestReport) -> Self {
         let need = |(need, guests): (&Need, &BTreeSet<u32>)| GuestNeed {
-            kind: need.kind.into(),
+            kind: need.kind,
             name: need.name.clone(),
             nodes: need.nodes.clone(),
             guests: ids_from_core(guests),

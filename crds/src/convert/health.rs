@@ -32,7 +32,7 @@ impl From<&health::Problem> for Problem {
         };
         Self {
             code: problem.code.name().to_owned(),
-            severity: problem.severity.into(),
+            severity: problem.severity,
             node,
             peer,
             link: link.map(|link| link.get().into()),
@@ -40,6 +40,7 @@ impl From<&health::Problem> for Problem {
             headline: short(&problem.headline, 256),
             evidence: crate::limited(&problem.evidence),
             timeline: problem.timeline.iter().take(20).map(entry).collect(),
+            local_time: problem.local_time.as_ref().map(|time| short(time, 64)),
             next: crate::limited(&problem.next),
             steps: problem.steps.iter().take(16).map(Into::into).collect(),
             since: None,
@@ -56,7 +57,8 @@ impl From<&Problem> for health::Problem {
         let problem = Self::new(Code::named(&stored.code), subject, &stored.headline);
         let mut problem = problem.because(&stored.evidence);
         (problem.next, problem.steps) = (stored.next.clone(), stored.next_steps());
-        problem.severity = stored.severity.into();
+        problem.severity = stored.severity;
+        problem.local_time.clone_from(&stored.local_time);
         problem.timeline = stored.timeline.iter().map(Into::into).collect();
         problem
     }
@@ -110,7 +112,9 @@ fn path(number: i32, node_id: i64) -> Option<(LinkNumber, NodeId)> {
 /// A host's input for the health checks. Invalid entries are skipped, because they only feed advice.
 pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     let mut health = health::HostHealth::default();
-    let degraded = status.link_faults.iter().filter(|it| it.class != LinkClass::Broken);
+    // The count of outages reports a link that flaps.
+    let degraded =
+        status.link_faults.iter().filter(|it| it.class != LinkClass::Broken && !it.flaps);
     health.degraded = degraded
         .filter_map(|it| {
             let figures = it.message.clone().unwrap_or_else(|| "it exceeds its limit".to_owned());
@@ -258,9 +262,7 @@ impl PveCluster {
 /// they send none.
 pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
     let delay_seconds = cluster.spec.notification_delay_seconds()?;
-    // An older agent would hide a node that does not work, and take one reboot for all of its kind.
-    let mut accepted = cluster.spec.accepted_problems.clone();
-    accepted.retain(|it| it.at.is_none() && Code::named(&it.code).can_be_accepted());
+    let accepted = cluster.spec.accepted_problems.clone();
     let mut notifications =
         HostNotifications { delay_seconds, accepted, ..HostNotifications::default() };
     let Some(status) = &cluster.status else { return Some(notifications) };

@@ -87,7 +87,7 @@ pub fn host_view(
         link_faults: links_of_class(&status.link_faults, LinkClass::Broken)?,
         lossy_links: links_of_class(&status.link_faults, LinkClass::Lossy)?,
         drift: status.drift.iter().cloned().map(drift).collect(),
-        ha: status.ha.as_ref().map(|ha| ha.state.into()).unwrap_or_default(),
+        ha: status.ha.as_ref().map(|ha| ha.state).unwrap_or_default(),
         can_disarm: status.ha.as_ref().is_some_and(|ha| ha.can_disarm),
         tombstones: tombstones_to_core("status.tombstones", &status.tombstones)?,
         applied: status.applied.clone().map(applied).transpose()?,
@@ -188,7 +188,7 @@ fn fitness(status: &PveHostStatus) -> Result<Fitness, ConvertError> {
         root_login_refusal: status.conditions.iter().find(refuses_root).map(|c| c.message.clone()),
         stray_names: stray_names.map_err(|why| ConvertError::Ip("status.strayNames", why))?,
         clock_ahead_secs: None,
-        disarm_obstacle: status.ha.as_ref().and_then(|ha| ha.disarm_obstacle).map(Into::into),
+        disarm_obstacle: status.ha.as_ref().and_then(|ha| ha.disarm_obstacle),
     })
 }
 
@@ -246,7 +246,7 @@ fn authkey(key: host::HostAuthkey) -> Result<KeyView, ConvertError> {
 impl From<host::Reference> for Reference {
     fn from(reference: host::Reference) -> Self {
         let host::Reference { kind, name, names_others } = reference;
-        Self { kind: kind.into(), name, names_others }
+        Self { kind, name, names_others }
     }
 }
 
@@ -254,20 +254,20 @@ impl From<host::Reference> for Reference {
 impl From<Reference> for host::Reference {
     fn from(reference: Reference) -> Self {
         let Reference { kind, name, names_others } = reference;
-        Self { kind: kind.into(), name: name.chars().take(128).collect(), names_others }
+        Self { kind, name: name.chars().take(128).collect(), names_others }
     }
 }
 
 impl From<&host::NodeSetting> for NodeSetting {
     fn from(setting: &host::NodeSetting) -> Self {
-        Self { kind: setting.kind.into(), name: setting.name.clone() }
+        Self { kind: setting.kind, name: setting.name.clone() }
     }
 }
 
 /// Shortens the name to the schema's limit.
 impl From<&NodeSetting> for host::NodeSetting {
     fn from(setting: &NodeSetting) -> Self {
-        Self { kind: setting.kind.into(), name: setting.name.chars().take(128).collect() }
+        Self { kind: setting.kind, name: setting.name.chars().take(128).collect() }
     }
 }
 
@@ -277,13 +277,14 @@ fn drift(drift: host::HostDrift) -> HostDrift {
 }
 
 fn applied(stage: host::AppliedStage) -> Result<AppliedStage, ConvertError> {
-    let host::AppliedStage { change, change_digest, stage, result, message } = stage;
+    let host::AppliedStage { change, change_digest, stage, result, message, unusable_path } = stage;
     Ok(AppliedStage {
         change: ChangeNumber(number("status.applied.change", change)?),
         digest: id("status.applied.changeDigest", &change_digest)?,
         stage: number("status.applied.stage", stage)?,
-        result: result.into(),
+        result,
         message,
+        unusable_path,
     })
 }
 

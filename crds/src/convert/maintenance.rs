@@ -10,7 +10,7 @@ use pvecm_core::rollout::ManagedCluster;
 use pvecm_core::rollout::maintenance as core;
 use pvecm_core::rollout::maintenance::comeback::{self, CephState, Comeback, NodeGuests};
 use pvecm_core::rollout::maintenance::harm::is_ha_active;
-use pvecm_core::rollout::maintenance::{Answer, Permission, PermissionState, Standing};
+use pvecm_core::rollout::maintenance::{Answer, Permission, Standing};
 use pvecm_core::situation::guest_table::GuestTable;
 
 use super::guest_table::ids_to_core as ids;
@@ -162,19 +162,11 @@ impl From<&Maintenance> for Permission {
     fn from(
         Maintenance { node, state, message, moves_ha_guests, since, .. }: &Maintenance,
     ) -> Self {
-        let state = match state {
-            MaintenanceState::Refused => PermissionState::Refused,
-            MaintenanceState::Checking => PermissionState::Checking,
-            MaintenanceState::Evacuating => PermissionState::Evacuating,
-            MaintenanceState::Granted => PermissionState::Granted,
-            MaintenanceState::Returning => PermissionState::Returning,
-            MaintenanceState::Overdue => PermissionState::Overdue,
-        };
         let node = node.clone();
         let message = message.clone();
         Self {
             node,
-            state,
+            state: *state,
             message,
             moves_ha_guests: *moves_ha_guests,
             since_secs: since.0.as_second(),
@@ -184,14 +176,6 @@ impl From<&Maintenance> for Permission {
 
 impl From<Permission> for Maintenance {
     fn from(Permission { node, state, message, moves_ha_guests, since_secs }: Permission) -> Self {
-        let state = match state {
-            PermissionState::Refused => MaintenanceState::Refused,
-            PermissionState::Checking => MaintenanceState::Checking,
-            PermissionState::Evacuating => MaintenanceState::Evacuating,
-            PermissionState::Granted => MaintenanceState::Granted,
-            PermissionState::Returning => MaintenanceState::Returning,
-            PermissionState::Overdue => MaintenanceState::Overdue,
-        };
         let since = Time(Timestamp::from_second(since_secs).unwrap_or_default());
         Self { state, message: limited(&message), ..Self::new(&node, moves_ha_guests, since) }
     }

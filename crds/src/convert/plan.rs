@@ -29,7 +29,7 @@ pub fn plan_from_core<State>(plan: &core::Plan<State>) -> Result<Plan, ConvertEr
         parent: parent.transpose()?,
         generation: plan.generation,
         summary: crate::limited(&plan.summary),
-        risk: plan.risk().into(),
+        risk: plan.risk(),
         stages: plan.stages.iter().map(stage_from_core).collect::<Result<_, _>>()?,
     })
 }
@@ -63,8 +63,8 @@ pub fn stage_from_core(stage: &core::Stage) -> Result<Stage, ConvertError> {
     } = stage;
     Ok(Stage {
         summary: crate::limited(summary),
-        risk: (*risk).into(),
-        course: (*course).into(),
+        risk: *risk,
+        course: *course,
         group: members_from_core(group),
         joining: members_from_core(joining),
         config: text_from_core(config)?,
@@ -99,8 +99,8 @@ pub fn stage_to_core(stage: &Stage) -> Result<core::Stage, ConvertError> {
     } = stage;
     Ok(core::Stage {
         summary: summary.clone(),
-        risk: (*risk).into(),
-        course: (*course).into(),
+        risk: *risk,
+        course: *course,
         group: members_to_core("stage.group", group)?,
         joining: members_to_core("stage.joining", joining)?,
         config: text_to_core("stage.config", config)?,

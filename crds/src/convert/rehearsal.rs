@@ -43,13 +43,16 @@ impl From<&EditIntent> for Intent {
 
 /// The lists and texts are cut to the bounds of the schema.
 impl From<&Rehearsal> for HostRehearsal {
-    fn from(Rehearsal { intent, refusals, uses, shuts_out_former_network }: &Rehearsal) -> Self {
+    fn from(
+        Rehearsal { intent, refusals, gateway_refusal, uses, shuts_out_former_network }: &Rehearsal,
+    ) -> Self {
         let cut = |text: &String, chars| text.chars().take(chars).collect();
         let found =
             |Use { place, what }: &Use| FoundUse { place: cut(place, 256), what: cut(what, 256) };
         Self {
             intent: intent.into(),
             refusals: refusals.iter().take(16).map(|text| cut(text, 1024)).collect(),
+            gateway_refusal: gateway_refusal.as_ref().map(|text| cut(text, 1024)),
             uses: uses.iter().take(64).map(found).collect(),
             shuts_out_former_network: *shuts_out_former_network,
         }
@@ -58,13 +61,14 @@ impl From<&Rehearsal> for HostRehearsal {
 
 impl From<&HostRehearsal> for Rehearsal {
     fn from(
-        HostRehearsal { intent, refusals, uses, shuts_out_former_network }: &HostRehearsal,
+        HostRehearsal { intent, refusals, gateway_refusal, uses, shuts_out_former_network }: &HostRehearsal,
     ) -> Self {
         let found =
             |FoundUse { place, what }: &FoundUse| Use { place: place.clone(), what: what.clone() };
         Self {
             intent: intent.into(),
             refusals: refusals.clone(),
+            gateway_refusal: gateway_refusal.clone(),
             uses: uses.iter().map(found).collect(),
             shuts_out_former_network: *shuts_out_former_network,
         }

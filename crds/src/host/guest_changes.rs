@@ -2,7 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
-use schemars::JsonSchema;
+pub use pvecm_core::pve::history::guest::GuestChangeKind;
 use serde::{Deserialize, Serialize};
 
 /// One change of a guest's configuration.
@@ -42,21 +42,6 @@ pub struct GuestChange {
 impl GuestChange {
     /// The most changes that a host reports.
     pub const MOST: usize = 64;
-}
-
-/// What has happened to a guest's configuration.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum GuestChangeKind {
-    /// It is new.
-    Created,
-    /// Its settings have changed.
-    Changed,
-    /// It has gone to another node.
-    Moved,
-    /// It was deleted.
-    Deleted,
-    /// It is back after a deletion.
-    Restored,
 }
 
 /// The offer to restore an earlier configuration of a guest.

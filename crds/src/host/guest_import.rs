@@ -1,7 +1,7 @@
 //! The parts of a host's status that only a join with guests needs.
 
 use kube::KubeSchema;
-use schemars::JsonSchema;
+pub use pvecm_core::pve::guest_import::storage::StorageScope;
 use serde::{Deserialize, Serialize};
 
 /// An entry of /etc/pve/storage.cfg.
@@ -23,17 +23,6 @@ pub struct HostStorage {
     /// It is enabled, and available on this machine.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub used: bool,
-}
-
-/// Where a storage keeps its data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum StorageScope {
-    /// On each node's own disks.
-    Local,
-    /// On a server.
-    Shared,
-    /// In the Ceph that /etc/pve/ceph.conf describes.
-    Ceph,
 }
 
 /// Guests and storages that a host brought into its join, and that are not in /etc/pve yet.

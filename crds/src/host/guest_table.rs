@@ -1,7 +1,7 @@
 //! A host's part of the table of guests.
 
 use kube::KubeSchema;
-use schemars::JsonSchema;
+pub use pvecm_core::pve::guest_needs::NeedKind;
 use serde::{Deserialize, Serialize};
 
 /// What guests need from the node on which they start.
@@ -87,7 +87,7 @@ pub struct GuestNeed {
     /// of HA. `Storage` and `Mapping`: one that only `nodes` have. `LocalDisk`: a local storage, with
     /// replicas on `nodes`. `Bridge`. `LocalResource`: a device or a file of the node. `Unknown`: any
     /// need that is not listed, or not understood.
-    pub kind: GuestNeedKind,
+    pub kind: NeedKind,
     /// Its name. For `Unknown`, the reason.
     #[schemars(length(max = 256))]
     pub name: String,
@@ -99,29 +99,4 @@ pub struct GuestNeed {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub guests: Vec<i32>,
-}
-
-/// The kinds of needs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum GuestNeedKind {
-    /// Any need that is not listed.
-    Unknown,
-    /// A lock that no task holds.
-    Lock,
-    /// A strict node affinity rule, or a restricted HA group.
-    StrictRule,
-    /// Such a rule or group that only prefers its nodes.
-    PreferenceRule,
-    /// A negative resource affinity rule.
-    SeparationRule,
-    /// A storage that only some nodes have.
-    Storage,
-    /// A disk on a local storage.
-    LocalDisk,
-    /// A resource mapping.
-    Mapping,
-    /// A bridge.
-    Bridge,
-    /// A device or a file of the guest's node.
-    LocalResource,
 }

@@ -33,6 +33,9 @@ pub struct HostLinkFault {
     /// several minutes.
     #[serde(default)]
     pub class: LinkClass,
+    /// The link counts as `Lossy` because it keeps going down.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub flaps: bool,
     /// The cause, if known, and what to do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]

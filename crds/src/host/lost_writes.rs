@@ -2,7 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
-use schemars::JsonSchema;
+pub use pvecm_core::pve::history::loss::Conflict;
 use serde::{Deserialize, Serialize};
 
 /// A guest, or a file in /etc/pve that belongs to no guest. Exactly one field is set.
@@ -31,7 +31,7 @@ pub struct LostWrite {
     /// or had changed a guest's disks or snapshots.
     /// `IdInUse`: another guest has its ID. Without a conflict, a guest is restored after an approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub conflict: Option<WriteConflict>,
+    pub conflict: Option<Conflict>,
     /// The last of the lost changes.
     pub lost: FileWritten,
     /// The last change to what /etc/pve has instead.
@@ -45,15 +45,6 @@ pub struct LostWrite {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub moved_to: Option<String>,
-}
-
-/// Why a lost write is not restored without asking.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum WriteConflict {
-    /// The other side has changed it too, or the lost change had deleted or moved it.
-    BothChanged,
-    /// Another guest has its ID.
-    IdInUse,
 }
 
 /// When and where a file was written.

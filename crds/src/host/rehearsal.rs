@@ -74,6 +74,10 @@ pub struct HostRehearsal {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16), inner(length(max = 1024)))]
     pub refusals: Vec<String>,
+    /// Why the host needs `spec.management.gateway`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1024))]
+    pub gateway_refusal: Option<String>,
     /// The first places that have a former address or name, and are not accepted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]

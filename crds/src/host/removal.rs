@@ -1,7 +1,7 @@
 //! The parts of a host's status that only the removal of a node needs.
 
 use kube::KubeSchema;
-use schemars::JsonSchema;
+pub use pvecm_core::pve::node_settings::SettingKind;
 use serde::{Deserialize, Serialize};
 
 /// Root's public SSH key on one node.
@@ -29,27 +29,4 @@ pub struct NodeSetting {
     /// The name of its section, or the line number in vzdump.cron.
     #[schemars(length(max = 128))]
     pub name: String,
-}
-
-/// A kind of setting that can name a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum SettingKind {
-    /// An SDN zone that is restricted to some nodes.
-    SdnZone,
-    /// An EVPN zone that has the node as an exit node.
-    SdnExitNode,
-    /// An SDN controller of the node.
-    SdnController,
-    /// An SDN fabric that includes the node.
-    SdnFabric,
-    /// A PCI device mapping.
-    PciMapping,
-    /// A USB device mapping.
-    UsbMapping,
-    /// A directory mapping.
-    DirectoryMapping,
-    /// A backup job in vzdump.cron.
-    CronBackupJob,
-    /// A LUN in multipath.cfg that is restricted to some nodes.
-    MultipathLun,
 }

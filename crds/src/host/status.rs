@@ -594,6 +594,10 @@ pub struct AppliedStage {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub message: String,
+    /// The host has refused the stage because a network path or an address is unusable. The operator
+    /// does not retry such a change.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub unusable_path: bool,
 }
 
 /// Values from the agent's persistent state on the host's disk.

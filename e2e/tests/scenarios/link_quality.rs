@@ -231,7 +231,7 @@ fn refused_in(lab: &Lab, network: &str, words: &[&str]) -> Result<()> {
     for word in words {
         ensure!(message.contains(word), "`{word}` is not in: {message}");
     }
-    if message.contains("is unfit for corosync") {
+    if message.contains("is unusable for corosync") {
         let stalled = wait_stalled(lab, "RolledBack")?;
         ensure!(stalled.contains(message), "the cluster's status lacks the figures: {stalled}");
         ensure!(ended["spec"]["number"] == newest()?, "the change was tried again");

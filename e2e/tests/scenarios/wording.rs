@@ -11,8 +11,6 @@ const INTERNAL: &str = "ffsplit, ledger, left the spec, Live, NodeRestart, seali
 /// Each has a standard term, which the glossary gives.
 const REPLACED: &str = "anew, bury, card, cards, defect, folder, for good, in force, lent vote, \
     mend, nobody, outrun, put away, somebody, unfit, whoever";
-/// Released operators recognise a failed measurement by these words of an agent, so they stay.
-const OF_THE_PROTOCOL: &str = " is unfit for corosync ";
 
 /// Fails on such a word. A diff is evidence, and lasts until the next empty line.
 pub fn check(text: &str) -> Result<()> {
@@ -23,7 +21,7 @@ pub fn check(text: &str) -> Result<()> {
         let is_separator = |it: char| !it.is_alphanumeric() && it != '-';
         words.extend(line.split(is_separator).filter(|word| !is_diff && !word.is_empty()));
     }
-    let words = format!(" {} ", words.join(" ")).replace(OF_THE_PROTOCOL, " ");
+    let words = format!(" {} ", words.join(" "));
     let listed = [OF_KUBERNETES, INTERNAL, REPLACED].into_iter().flat_map(|it| it.split(", "));
     let found: Vec<_> = listed.filter(|word| words.contains(&format!(" {word} "))).collect();
     ensure!(found.is_empty(), "an administrator should not have to read {found:?}:\n{text}");

@@ -57,7 +57,6 @@ const ROUND: Duration = Duration::from_millis(4);
 /// The loop's input channels.
 #[derive(Debug)]
 pub struct Inputs {
-    /// From corosync.
     pub corosync: mpsc::UnboundedReceiver<CorosyncEvent>,
     /// From the API server.
     pub wanted: mpsc::UnboundedReceiver<ApiUpdate>,

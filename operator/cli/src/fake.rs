@@ -44,7 +44,6 @@ pub fn server(objects: &[Value]) -> Shared {
     Arc::new(Mutex::new(Server { objects, ..Server::default() }))
 }
 
-/// A client of the server.
 pub fn client(server: &Shared) -> Client {
     let server = server.clone();
     let service = tower::service_fn(move |request: Request<Body>| {

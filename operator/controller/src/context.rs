@@ -53,7 +53,6 @@ pub struct Context {
     pub metrics: Arc<Metrics>,
     /// The start times of stages, for traces.
     pub stages: Mutex<HashMap<ClusterKey, StageStart>>,
-    /// Events.
     pub recorder: EventRecorder,
     /// The wall clock.
     pub time: TimeOfDay,

@@ -20,7 +20,6 @@ use crate::metrics::Metrics;
 /// The state that the routes report.
 #[derive(Debug, Clone)]
 pub struct Serving {
-    /// The metrics.
     pub metrics: Arc<Metrics>,
     /// Whether this process leads.
     pub leadership: Leadership,

@@ -20,7 +20,6 @@ pub struct Prediction {
 /// The QDevice as corosync.conf configures it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Device {
-    /// Its votes.
     pub votes: u64,
     /// The address of its QNetd.
     pub address: String,

@@ -121,9 +121,7 @@ fn label_value(message: &str) -> String {
 /// Which count of quorum votes a series shows, such as the expected or the present votes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
 enum Votes {
-    /// The votes that are present.
     Present,
-    /// The expected votes.
     Expected,
     /// The votes needed for quorum.
     Needed,

@@ -16,7 +16,6 @@ pub enum IdError {
     /// corosync 3 has eight links.
     #[error("link {0} does not exist: corosync has links 0 to 7")]
     LinkNumber(u32),
-    /// Not a name that Proxmox VE accepts.
     #[error(
         "`{0}` is not a name that Proxmox VE accepts: use at most {1} letters, digits and inner \
          dashes"
@@ -70,7 +69,6 @@ impl LinkNumber {
     /// Link 0. corosync counts the nodes by their addresses on this link (corosync.md 6.2).
     pub const ZERO: Self = Self(0);
 
-    /// Returns the number.
     pub const fn get(self) -> u8 {
         self.0
     }
@@ -217,7 +215,6 @@ impl From<Digest> for String {
 pub struct Fingerprint([u8; 8]);
 
 impl Fingerprint {
-    /// The fingerprint of a key.
     pub fn of(key: &[u8]) -> Self {
         let whole =
             Sha256::new_with_prefix(b"pvecm: fingerprint of an authkey\0").chain_update(key);

@@ -11,7 +11,6 @@ use serde::Deserialize;
 pub struct PageSettings {
     /// Whether the server serves the page.
     pub enabled: bool,
-    /// Its port.
     pub port: u16,
     name: Option<Name>,
     tls: Option<Tls>,

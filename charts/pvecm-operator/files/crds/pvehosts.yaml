@@ -284,6 +284,9 @@ spec:
                     maximum: 64.0
                     minimum: 1.0
                     type: integer
+                  unusablePath:
+                    description: The host has refused the stage because a network path or an address is unusable. The operator does not retry such a change.
+                    type: boolean
                 required:
                 - change
                 - changeDigest
@@ -669,6 +672,9 @@ spec:
                             maximum: 64.0
                             minimum: 1.0
                             type: integer
+                          unusablePath:
+                            description: The host has refused the stage because a network path or an address is unusable. The operator does not retry such a change.
+                            type: boolean
                         required:
                         - change
                         - changeDigest
@@ -764,6 +770,11 @@ spec:
                               minimum: 0.0
                               nullable: true
                               type: integer
+                            localTime:
+                              description: The node's local time of a reboot, as in `headline`.
+                              maxLength: 64
+                              nullable: true
+                              type: string
                             next:
                               description: The next step. Commands are between backticks. The history keeps it only for reboots.
                               maxLength: 1024
@@ -791,7 +802,7 @@ spec:
                               nullable: true
                               type: string
                             steps:
-                              description: The parts of `next`, for programs. Absent if an earlier release has found the problem.
+                              description: The parts of `next`, for programs.
                               items:
                                 description: A part of a problem's next step. Without a command, it is work that its text describes.
                                 properties:
@@ -829,7 +840,7 @@ spec:
                               maxItems: 16
                               type: array
                             timeline:
-                              description: The lines of a reboot's `evidence`, for programs. Absent if an earlier release has found it.
+                              description: The lines of a reboot's `evidence`, for programs.
                               items:
                                 description: An event that has led to a reboot, or a remark on those events.
                                 properties:
@@ -1378,7 +1389,7 @@ spec:
                     description: '`ha-manager` is installed and supports `disarm-ha`.'
                     type: boolean
                   disarmObstacle:
-                    description: Why high availability cannot be disarmed now.
+                    description: Why `disarm-ha` would not finish, as one host sees it.
                     enum:
                     - LrmStopped
                     - CrmStopped
@@ -1487,6 +1498,11 @@ spec:
                           minimum: 0.0
                           nullable: true
                           type: integer
+                        localTime:
+                          description: The node's local time of a reboot, as in `headline`.
+                          maxLength: 64
+                          nullable: true
+                          type: string
                         next:
                           description: The next step. Commands are between backticks. The history keeps it only for reboots.
                           maxLength: 1024
@@ -1514,7 +1530,7 @@ spec:
                           nullable: true
                           type: string
                         steps:
-                          description: The parts of `next`, for programs. Absent if an earlier release has found the problem.
+                          description: The parts of `next`, for programs.
                           items:
                             description: A part of a problem's next step. Without a command, it is work that its text describes.
                             properties:
@@ -1552,7 +1568,7 @@ spec:
                           maxItems: 16
                           type: array
                         timeline:
-                          description: The lines of a reboot's `evidence`, for programs. Absent if an earlier release has found it.
+                          description: The lines of a reboot's `evidence`, for programs.
                           items:
                             description: An event that has led to a reboot, or a remark on those events.
                             properties:
@@ -2213,6 +2229,11 @@ spec:
                         items:
                           description: What the agent has found when it tried an intent on copies of its files, and searched for other users.
                           properties:
+                            gatewayRefusal:
+                              description: Why the host needs `spec.management.gateway`.
+                              maxLength: 1024
+                              nullable: true
+                              type: string
                             intent:
                               description: The question.
                               properties:
@@ -2522,6 +2543,9 @@ spec:
                       - Lossy
                       - Broken
                       type: string
+                    flaps:
+                      description: The link counts as `Lossy` because it keeps going down.
+                      type: boolean
                     link:
                       description: The link's number, 0 to 7.
                       format: int32

@@ -45,7 +45,7 @@ fn only_successful_changes_leave_datacenter_lines() {
             "parent": Digest::of(b"").to_string(), "migration": line,
         }});
         let stage = &mut change.spec.plan.stages[0];
-        stage.course = change::Course::Datacenter;
+        stage.course = Course::Datacenter;
         stage.actions =
             serde_json::from_value(json!([{"host": "n1", "actions": [action]}])).expect("actions");
         change

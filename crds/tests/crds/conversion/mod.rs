@@ -164,7 +164,7 @@ fn a_plan_survives_a_yaml_round_trip() {
     let plan = Plan::proposed(Some(parent), 3, "n2 joins".to_owned(), vec![stage()]);
     let text = yaml::write(&plan_from_core(&plan).expect("a wire plan")).expect("YAML");
     let back: change::Plan = yaml::read(&text).expect("a plan");
-    assert_eq!(back.risk, change::Risk::NodeRestart);
+    assert_eq!(back.risk, Risk::NodeRestart);
     assert_eq!(plan_stages(&back).expect("stages"), (Some(parent), vec![stage()]));
 }
 

@@ -6,13 +6,14 @@ use pvecm_core::health::trials::{Function, Report};
 use pvecm_core::health::{Code, PathTest};
 use pvecm_core::ids::{ChangeNumber, ConfigVersion, Digest};
 use pvecm_core::node::boot_check::{Held, Idle};
-use pvecm_core::node::ledger::Last;
+use pvecm_core::node::ledger::{Last, ResultCode};
 use pvecm_core::node::state::{InterfaceAddress, Votes};
 use pvecm_core::pve::guest_needs::PlacementFiles;
 use pvecm_core::pve::ha::HaState;
 use pvecm_core::pve::history::loss::Deletion;
 use pvecm_core::pve::history::paths::Item;
 use pvecm_core::pve::references::ReferenceKind;
+use pvecm_core::situation::join_requirements::RootLoginRefusal;
 
 use super::host::{DAY_SECS, Host};
 use super::{Case, corosync_conf, id, link};
@@ -237,8 +238,9 @@ const TRUST: &[Case<Host>] = &[
         host.state.lacks_ssh = true;
     }),
     (Code::RootLoginRefused, "Next: set `PermitRootLogin yes` on n1", |host| {
-        let refusal = "sshd refuses root: set `PermitRootLogin yes`";
-        host.state.root_login_refusal = Some(refusal.to_owned());
+        let cause = "sshd refuses root".to_owned();
+        let fix = "set `PermitRootLogin yes`".to_owned();
+        host.state.root_login_refusal = Some(RootLoginRefusal { cause, fix });
     }),
     (Code::HostKeyChanged, "/etc/pve/nodes/n1/ssh_known_hosts", |host| {
         host.trust().host_key = Some("ssh-rsa AAAAnew".to_owned());
@@ -326,8 +328,9 @@ const DAEMONS: &[Case<Host>] = &[
             change: ChangeNumber(1),
             digest: Digest::of(b"plan"),
             stage: 1,
-            result: StageResult::RolledBack,
-            message: "n1 was not prepared in time".to_owned(),
+            result: StageResult::Refused,
+            message: String::new(),
+            code: Some(ResultCode::GaveUp),
         });
     }),
     (Code::StatusDaemonStuck, "pvestatd is stuck on n1", |host| {

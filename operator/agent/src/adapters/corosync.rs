@@ -445,7 +445,6 @@ fn configured_links(
     })
 }
 
-/// The PID file of corosync.
 const PID_FILE: &str = "/run/corosync.pid";
 
 /// Returns corosync's process start time. In `/proc/PID/stat` it is the 20th field after the

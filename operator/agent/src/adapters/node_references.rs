@@ -152,7 +152,6 @@ enum Guests {
 /// What to do with the root SSH key of an archived node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum KeyAction {
-    /// Remove the key.
     Remove,
     /// Restrict the key to the read-only command with which a booting host fetches corosync.conf.
     Restrict,

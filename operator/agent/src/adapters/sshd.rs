@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
-use pvecm_core::situation::join_requirements::root_login_refusal;
+use pvecm_core::situation::join_requirements::{RootLoginRefusal, root_login_refusal};
 
 /// sshd rewrites its PID file at each start and reload. That covers files that are included from
 /// other directories.
@@ -19,7 +19,7 @@ const MAX_ADDRESSES: usize = 16;
 /// Caches whether sshd refuses root's key. An idle agent starts no process, so `sshd -T` runs again
 /// only after one of its inputs has changed.
 #[derive(Debug, Default)]
-pub(super) struct RootLogin(Mutex<Option<(Inputs, Option<String>)>>);
+pub(super) struct RootLogin(Mutex<Option<(Inputs, Option<RootLoginRefusal>)>>);
 
 #[derive(Debug, PartialEq, Eq)]
 struct Inputs {
@@ -30,12 +30,16 @@ struct Inputs {
 impl RootLogin {
     /// Why sshd refuses root's key. The host's own addresses stand in for the other nodes, which
     /// share its networks.
-    pub fn refusal(&self, addresses: Vec<IpAddr>) -> Option<String> {
+    pub fn refusal(&self, addresses: Vec<IpAddr>) -> Option<RootLoginRefusal> {
         let modified = WATCHED.map(|path| fs::metadata(path).and_then(|file| file.modified()).ok());
         self.check(Inputs { modified, addresses }, effective_config)
     }
 
-    fn check(&self, inputs: Inputs, config: impl Fn(IpAddr) -> Option<String>) -> Option<String> {
+    fn check(
+        &self,
+        inputs: Inputs,
+        config: impl Fn(IpAddr) -> Option<String>,
+    ) -> Option<RootLoginRefusal> {
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, refusal)) = last.as_ref().filter(|(checked, _)| *checked == inputs) {
             return refusal.clone();
@@ -43,7 +47,7 @@ impl RootLogin {
         // A `Match Address` block may admit root on the cluster's network alone, so one accepted
         // address is enough.
         let addresses = inputs.addresses.iter().take(MAX_ADDRESSES);
-        let refusals: Option<Vec<String>> =
+        let refusals: Option<Vec<_>> =
             addresses.map(|address| root_login_refusal(&config(*address)?)).collect();
         let refusal = refusals.and_then(|refusals| refusals.into_iter().next());
         *last = Some((inputs, refusal.clone()));
@@ -86,7 +90,7 @@ mod tests {
             };
             RootLogin::default().check(inputs(None), config)
         };
-        assert!(check(Some("no"), Some("no")).unwrap().contains("`PermitRootLogin no`"));
+        assert!(check(Some("no"), Some("no")).unwrap().cause.contains("`PermitRootLogin no`"));
         assert_eq!(check(Some("no"), Some("yes")), None);
         assert_eq!(check(None, None), None, "a failure of sshd -T is not a refusal");
     }

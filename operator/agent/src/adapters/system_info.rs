@@ -16,6 +16,7 @@ use nix::ifaddrs::getifaddrs;
 use nix::net::if_::InterfaceFlags;
 use nix::sys::socket::SockaddrStorage;
 use nix::time::{ClockId, clock_gettime};
+use pvecm_core::situation::join_requirements::RootLoginRefusal;
 
 use super::command::output_within;
 use super::netlink::{self, Address};
@@ -80,7 +81,7 @@ impl SystemInfo for RealSystemInfo {
         lacks
     }
 
-    fn root_login_refusal(&self) -> Option<String> {
+    fn root_login_refusal(&self) -> Option<RootLoginRefusal> {
         self.root_login.refusal(self.addresses().iter().filter_map(InterfaceAddress::ip).collect())
     }
 

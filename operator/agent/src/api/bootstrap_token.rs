@@ -1,7 +1,7 @@
 //! Revokes the token of the bootstrap file once the agent has its own.
 //!
 //! That token is bound to an empty Secret, and the API server rejects it when the Secret is gone.
-//! Files from an older plugin have an unbound token, which stays valid until it expires.
+//! A stored file of an earlier release has an unbound token, which stays valid until it expires.
 
 use std::io;
 use std::path::Path;

@@ -4,23 +4,19 @@
 use pvecm_core::node::ledger::ClaimFacts;
 use pvecm_core::node::root_keys::RootKey;
 use pvecm_crds::PveHost;
-use pvecm_crds::host::{AbsenceKind, NodeRootKey, PveHostStatus};
+use pvecm_crds::host::{NodeRootKey, PveHostStatus};
 
 /// Reads the values from this host's PveHost.
 pub fn facts_of(host: &PveHost) -> ClaimFacts {
     let claim = host.status.as_ref().and_then(|status| status.cluster.as_ref());
-    // An older operator does not set `removedAsDead`, so the administrator's declaration also
-    // counts.
-    let is_declared = host.spec.absence.as_ref().is_some_and(|a| a.kind == AbsenceKind::Dead);
-    let removed_as_dead = is_declared || claim.is_some_and(|claim| claim.removed_as_dead);
-    // An older operator sets no `rootKeys`. This host's own key is known in any case.
+    // The claim lacks this host's key until the operator has read it.
     let own = host.status.as_ref().and_then(PveHostStatus::root_key);
     let keys = claim.into_iter().flat_map(|claim| claim.root_keys.clone()).chain(own);
     let parse = |NodeRootKey { node, machine_id, digest }| {
         Some(RootKey { node, machine_id, digest: digest.parse().ok()? })
     };
     ClaimFacts {
-        removed_as_dead,
+        removed_as_dead: claim.is_some_and(|claim| claim.removed_as_dead),
         root_keys: keys.filter_map(parse).collect(),
         imports_guests: host.spec.import_guests,
         accepted_losses: host.spec.accepted_losses.iter().cloned().collect(),

@@ -36,7 +36,6 @@ pub enum ConnectivityError {
          or enrol it with `--server` and an IP address"
     )]
     Name {
-        /// The name.
         name: String,
         /// The resolver's error.
         why: String,
@@ -98,7 +97,6 @@ pub enum ConnectivityError {
     Strange {
         /// Its address.
         at: String,
-        /// The error.
         why: String,
     },
 }
@@ -116,7 +114,6 @@ fn token_detail(end: Option<&Timestamp>) -> String {
 /// The result of a successful connection.
 #[derive(Debug, Clone)]
 pub struct ConnectivityInfo {
-    /// This host's PveHost.
     pub host: PveHost,
     /// Required permissions that the ServiceAccount lacks, such as `patch leases`.
     pub lacks: Vec<String>,

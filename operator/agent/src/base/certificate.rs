@@ -32,7 +32,6 @@ pub enum CertificateError {
     RequestForOtherName {
         /// The requested name.
         subject: Name,
-        /// The cluster.
         cluster: ClusterName,
     },
     /// The request has extensions, which the signing tool would copy.
@@ -40,23 +39,13 @@ pub enum CertificateError {
     RequestAsksForMore(ClusterName),
     /// The certificate is for a name other than the cluster's.
     #[error("the certificate is for `{subject}`, and the cluster is `{cluster}`")]
-    OtherCluster {
-        /// Its name.
-        subject: Name,
-        /// The cluster.
-        cluster: ClusterName,
-    },
+    OtherCluster { subject: Name, cluster: ClusterName },
     /// The certificate does not belong to the requested key.
     #[error("the certificate is for another key than the request")]
     OtherKey,
     /// The certificate does not have the requested name.
     #[error("the certificate is for `{subject}`, but the request is for `{requested}`")]
-    OtherSubject {
-        /// Its name.
-        subject: Name,
-        /// The requested name.
-        requested: Name,
-    },
+    OtherSubject { subject: Name, requested: Name },
     /// QNetd would reject the certificate.
     #[error("the certificate is not signed by the configured witness")]
     OtherAuthority,

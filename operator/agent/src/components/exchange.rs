@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use crate::components::env::Env;
 use crate::ports::Source;
 
-/// What an agent tells the others. On the wire it is an object with one key, which an older agent ignores.
+/// What an agent tells the others. On the wire it is an object with one key.
 pub(crate) trait Topic: Serialize + DeserializeOwned + PartialEq {
     const KEY: &'static str;
 

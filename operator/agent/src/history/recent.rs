@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use pvecm_core::pve::history::guest::{Event, EventKind, events};
+use pvecm_core::pve::history::guest::{Event, GuestChangeKind, events};
 use pvecm_core::pve::history::paths::configured_guest;
 use pvecm_crds::host::GuestChange;
 
@@ -87,7 +87,7 @@ impl GuestIndex<'_> {
         });
         let is_seen = |event: &Event| {
             let may_be_older =
-                event.kind == EventKind::Created && event.time_secs <= state.complete_since;
+                event.kind == GuestChangeKind::Created && event.time_secs <= state.complete_since;
             !may_be_older && copied.iter().all(|version| version.id != event.version)
         };
         Ok(events(&self.timeline(guest)?, host).filter(is_seen).take(GuestChange::MOST).collect())
@@ -106,7 +106,7 @@ impl GuestIndex<'_> {
                 continue;
             };
             let mut files = Vec::new();
-            if event.kind == EventKind::Deleted {
+            if event.kind == GuestChangeKind::Deleted {
                 files.extend(self.store.deleted_rules(guest, event.time_secs)?);
             }
             let configuration = Some(self.store.content_for(&offer.goal)?);

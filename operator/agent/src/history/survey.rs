@@ -20,7 +20,7 @@ use crate::ports::{ConfLock, Host, Note};
 
 /// A question ends by itself, so that a restore that was killed leaves no guest locked.
 pub(crate) const QUESTION_LASTS_MS: u64 = 30_000;
-/// The agent waits this long for the others. One of an earlier release never answers.
+/// The agent waits this long for the others.
 pub(crate) const ANSWERED_WITHIN_MS: u64 = 5_000;
 /// The agent may take a turn of its loop to find the question, and one to note the answers.
 const GATHERED_WITHIN_MS: u64 = ANSWERED_WITHIN_MS + 5_000;

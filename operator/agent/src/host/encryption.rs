@@ -46,7 +46,6 @@ impl SealingKey {
         Ok(Self(key))
     }
 
-    /// Returns the public key.
     pub fn public(&self) -> String {
         self.0.to_public().to_string()
     }

@@ -40,7 +40,6 @@ impl LedgerFile {
         Ok(Self { store, ledger })
     }
 
-    /// Returns the ledger.
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
     }

@@ -13,13 +13,11 @@ use crate::ports::{Host, HostError, InterfaceAddress, NetworkPath, Reach};
 /// A peer's address on a link, and the local address that it is reached from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PathRequest {
-    /// The link.
     pub link: LinkNumber,
     /// This host's address, or a name of it.
     pub own: String,
     /// The other node.
     pub node: NodeId,
-    /// Its name.
     pub name: String,
     /// Its address, or a name of it.
     pub address: String,
@@ -31,7 +29,6 @@ pub enum PathError {
     /// This host lacks its own address.
     #[error("{own}, the address of this host on link {link}, is not on any network interface")]
     NoInterface {
-        /// The link.
         link: LinkNumber,
         /// The address.
         own: String,
@@ -39,11 +36,9 @@ pub enum PathError {
     /// The peer's address is a name that does not resolve.
     #[error("cannot resolve {address}, the address of {name} on link {link}")]
     Unresolved {
-        /// The link.
         link: LinkNumber,
         /// The peer.
         name: String,
-        /// Its address.
         address: String,
     },
     /// Nothing could be sent.

@@ -4,12 +4,14 @@
 use std::collections::BTreeSet;
 use std::io;
 
+use pvecm_core::net::host_files::{EditRefusal, gateway_outside};
 use pvecm_core::situation::rehearsal::{Intent, Rehearsal, Use};
 use pvecm_core::situation::uses::{self, CLUSTER_FIREWALL, Table};
 
 use crate::history::recorder::check_log;
 use crate::kinds::{address, rename};
 use crate::ports::{Content, Host};
+use crate::stage::error::StageError;
 
 /// pmxcfs may overwrite the database while it is read.
 const READINGS: usize = 5;
@@ -28,7 +30,13 @@ pub(crate) fn rehearse(host: &Host, intent: Intent) -> Rehearsal {
         refusals
             .extend(rename::refusals(host, &own.from, &own.to).unwrap_or_else(|error| vec![error]));
     }
-    found.refusals = refusals.iter().map(ToString::to_string).collect();
+    for refusal in refusals {
+        if let StageError::Edit(EditRefusal::GatewayOutside(gateway, address)) = &refusal {
+            found.gateway_refusal = Some(gateway_outside(gateway, address));
+        } else {
+            found.refusals.push(refusal.to_string());
+        }
+    }
     let mut firewall = String::new();
     let searches = [
         ("/etc/pve", in_cluster_files(host, &intent, &mut firewall)),

@@ -3,9 +3,7 @@
 use futures::future::BoxFuture;
 use pvecm_core::node::ledger::BootTime;
 
-/// The clock.
 pub trait Clock: Send + Sync {
-    /// Now.
     fn now(&self) -> BootTime;
     /// The wall-clock time.
     fn time(&self) -> jiff::Timestamp;

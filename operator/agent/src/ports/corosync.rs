@@ -35,7 +35,6 @@ pub enum CorosyncEvent {
     Message {
         /// The node that sent it, as corosync says.
         from: NodeId,
-        /// The bytes.
         bytes: Vec<u8>,
     },
     /// The connection broke: corosync stopped.

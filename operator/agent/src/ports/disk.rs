@@ -85,7 +85,6 @@ pub trait Disk: Send + Sync {
     fn set_database_aside(&self, attempt: Attempt) -> io::Result<()>;
     /// A text that changes with every write to the database of pmxcfs.
     fn database_stamp(&self) -> io::Result<String>;
-    /// Whether this attempt has a backup of the database.
     fn has_database_backup(&self, attempt: Attempt) -> io::Result<bool>;
     /// Restores this attempt's database backup, if there is one.
     fn bring_database_back(&self, attempt: Attempt) -> io::Result<()>;

@@ -22,7 +22,6 @@ pub enum HostError {
     /// An operation on a file failed.
     #[error("cannot {operation} {file}: {source}")]
     File {
-        /// The operation.
         operation: FileOperation,
         /// The path or a description of the file.
         file: String,
@@ -136,11 +135,9 @@ pub enum CommandError {
     /// It exited with an error.
     #[error("{status}{}", stderr.as_ref().map(|line| format!(": {line}")).unwrap_or_default())]
     Failed {
-        /// Its exit status.
         status: ExitStatus,
         /// The line of its error output that names the cause.
         stderr: Option<String>,
-        /// All of its error output.
         output: String,
     },
     /// It was killed after this time.

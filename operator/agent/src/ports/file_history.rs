@@ -12,7 +12,6 @@ use super::pmxcfs::ConfLock;
 pub enum Content {
     /// It does not exist.
     Absent,
-    /// A directory.
     Directory,
     /// A file with these bytes.
     File(Vec<u8>),

@@ -47,9 +47,7 @@ pub struct Host {
     pub notes: Arc<dyn Notes>,
     /// The database behind /etc/pve, and its history.
     pub history: Arc<dyn FileHistory>,
-    /// High availability.
     pub ha: Arc<dyn HighAvailability>,
-    /// Ceph.
     pub ceph: Arc<dyn Ceph>,
     /// The local disk.
     pub disk: Arc<dyn Disk>,
@@ -61,7 +59,6 @@ pub struct Host {
     pub certificates: Arc<dyn Certificates>,
     /// `QNetd`, on a witness.
     pub issuer: Arc<dyn QnetdServer>,
-    /// The machine.
     pub machine: Arc<dyn SystemInfo>,
     /// Its addresses and its name.
     pub settings: Arc<dyn HostSettings>,
@@ -75,7 +72,6 @@ pub struct Host {
     pub boot_log: Arc<dyn BootLog>,
     /// Notifications.
     pub notifier: Arc<dyn Notifier>,
-    /// The clock.
     pub clock: Arc<dyn Clock>,
     /// Where jobs run.
     pub workers: Arc<dyn Workers>,

@@ -36,7 +36,6 @@ pub trait Pmxcfs: Send + Sync {
 pub struct LogEntry {
     /// Whether the priority is `warning` instead of `notice`.
     pub is_warning: bool,
-    /// The message.
     pub message: String,
 }
 

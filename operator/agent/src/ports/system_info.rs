@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::SystemTime;
 
 use pvecm_core::node::state::InterfaceAddress;
+use pvecm_core::situation::join_requirements::RootLoginRefusal;
 
 /// Information about the machine.
 pub trait SystemInfo: Send + Sync {
@@ -23,7 +24,7 @@ pub trait SystemInfo: Send + Sync {
     /// not block.
     fn is_qnetd_unreachable(&self, address: SocketAddr) -> bool;
     /// Why sshd refuses root's key. `None`: it accepts the key, or that is unknown.
-    fn root_login_refusal(&self) -> Option<String>;
+    fn root_login_refusal(&self) -> Option<RootLoginRefusal>;
     /// Whether an interface has this address, is up and has carrier.
     fn has_carrier(&self, address: IpAddr) -> bool;
     /// /etc/machine-id.

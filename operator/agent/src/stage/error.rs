@@ -186,7 +186,6 @@ pub enum StageError {
     /// A file to edit is not text.
     #[error("{file}: {source}")]
     NotUtf8 {
-        /// The file.
         file: &'static str,
         /// The cause.
         source: Utf8Error,

@@ -9,7 +9,6 @@ use std::fmt;
 use pvecm_core::change::Stage;
 use pvecm_core::conf::{Config, Node};
 use pvecm_core::ids::{LinkNumber, NodeId};
-use pvecm_core::net::link_quality::UNFIT;
 use pvecm_core::node::excluded_nodes;
 use pvecm_core::node::failure::CheckFailure;
 use pvecm_core::node::state::HostState;
@@ -25,11 +24,10 @@ pub enum PathFault {
     Unmeasurable(#[from] PathError),
     /// Traffic to this host's new address would reach either machine at random.
     #[error(
-        "link {link}: this host's address {own} {UNFIT}: it is also used by another machine (MAC \
-         {mac})"
+        "link {link}: this host's address {own} is unusable for corosync: it is also used by another \
+         machine (MAC {mac})"
     )]
     Duplicate {
-        /// The link.
         link: LinkNumber,
         /// The address.
         own: String,
@@ -39,7 +37,6 @@ pub enum PathFault {
     /// The check for a duplicate address failed.
     #[error("link {link}: this host's address {own} cannot be checked for duplicates: {source}")]
     DuplicateUnknown {
-        /// The link.
         link: LinkNumber,
         /// The address.
         own: String,
@@ -77,13 +74,20 @@ pub enum PathFault {
         figures: String,
     },
     /// The path is too lossy or too slow, or drops large packets.
-    #[error("link {}: the path to {peer} {UNFIT}: {excess}", peer.link)]
+    #[error("link {}: the path to {peer} is unusable for corosync: {excess}", peer.link)]
     ExceedsLimits {
         /// The other end.
         peer: Box<Peer>,
         /// The measurements that exceed a limit.
         excess: String,
     },
+}
+
+impl PathFault {
+    /// Whether a measurement had a clear result, so that another attempt would add nothing.
+    pub const fn is_conclusive(&self) -> bool {
+        matches!(self, Self::Duplicate { .. } | Self::ExceedsLimits { .. })
+    }
 }
 
 /// The other end of a network path.
@@ -298,7 +302,7 @@ mod tests {
         let refused =
             check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         let expected = "link 1: n3 (10.1.0.3 via net1) is unreachable";
-        assert!(refused.starts_with(expected) && !refused.contains(UNFIT), "{refused}");
+        assert!(refused.starts_with(expected) && !refused.contains("unusable"), "{refused}");
     }
 
     #[test]
@@ -415,7 +419,7 @@ mod tests {
             check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
         assert_eq!(
             refused,
-            "link 1: the path to n3 (10.1.0.3 via net1) is unfit for corosync: packet loss is \
+            "link 1: the path to n3 (10.1.0.3 via net1) is unusable for corosync: packet loss is \
              5% (10 of 200), above the limit of 1%"
         );
         let limits = Limits { loss_percent: 5, ..Limits::default() };
@@ -432,7 +436,7 @@ mod tests {
         let stage = stage(&[(0, "10.0.0"), (1, "10.1.0")]);
         let refused =
             check_new_paths(&fake.host(), &stage, Some(&old), me()).unwrap_err().to_string();
-        let expected = "link 1: this host's address 10.1.0.1 is unfit for corosync: it is also \
+        let expected = "link 1: this host's address 10.1.0.1 is unusable for corosync: it is also \
                         used by another machine (MAC 02:00:00:00:00:07)";
         assert_eq!(refused, expected);
         found(Err("Network is down".to_owned()));

@@ -32,6 +32,7 @@ use pvecm_core::pve::guest_import::files::ImportFiles;
 use pvecm_core::pve::ha::HaFiles;
 use pvecm_core::pve::node_settings::SettingKind;
 use pvecm_core::pve::references::ReferenceKind;
+use pvecm_core::situation::join_requirements::RootLoginRefusal;
 
 use crate::ports::{
     Arrival, BootTime, Clock, Disk, DiskFile, Host, HostError, InterfaceAddress, LedgerStore,
@@ -165,7 +166,7 @@ pub struct World {
     /// Daemons of Ceph with data on this host.
     pub ceph_services: BTreeSet<String>,
     pub ceph: ceph::FakeCeph,
-    pub root_login_refusal: Option<String>,
+    pub root_login_refusal: Option<RootLoginRefusal>,
     /// How often pvedaemon and pveproxy were reloaded.
     pub daemon_reloads: u32,
     pub cluster_log: Vec<LogEntry>,
@@ -494,7 +495,7 @@ impl SystemInfo for FakeHost {
     fn lacks_ssh(&self) -> bool {
         self.world().has(Fault::NoSshListener)
     }
-    fn root_login_refusal(&self) -> Option<String> {
+    fn root_login_refusal(&self) -> Option<RootLoginRefusal> {
         self.world().root_login_refusal.clone()
     }
     fn has_carrier(&self, _: IpAddr) -> bool {

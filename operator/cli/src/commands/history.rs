@@ -202,7 +202,7 @@ fn row(change: &PveChange, now: Timestamp) -> [String; 10] {
         change.namespace().unwrap_or_default(),
         change.name_any(),
         outcome,
-        terms::risk(plan.risk.into()),
+        terms::risk(plan.risk),
         format!("{}/{}", status.released_stage, plan.stages.len()),
         age(created.map_or(0, |created| now.as_second() - created.0.as_second())),
         change.spec.number.to_string(),

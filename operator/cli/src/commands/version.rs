@@ -85,7 +85,6 @@ impl Versions {
     }
 }
 
-/// The hosts by the version of their agent.
 pub fn agents<'a>(hosts: impl IntoIterator<Item = &'a PveHost>) -> ByVersion {
     let version = |host: &PveHost| host.status.as_ref()?.agent_version.clone();
     group(hosts.into_iter().map(|host| (version(host), host.name_any())))

@@ -27,7 +27,6 @@ pub struct Target<'a> {
     pub client: Client,
     /// The namespace in the file, else that of the command line or the kubeconfig.
     pub namespace: String,
-    /// The object in the file.
     pub file: &'a Object<PveCluster>,
 }
 

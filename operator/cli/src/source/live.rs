@@ -26,7 +26,6 @@ const FIND_CLUSTERS: &str = "list all with `kubectl pvecm status -A`, and pass -
 /// A cluster with its hosts and its changes, at one moment.
 #[derive(Debug)]
 pub struct ClusterSnapshot {
-    /// The cluster.
     pub cluster: PveCluster,
     /// The existing hosts that its spec names or whose `status.cluster` names it.
     pub hosts: BTreeMap<HostName, PveHost>,
@@ -226,7 +225,6 @@ pub async fn clusters_in(
     list(&api, &ListParams::default()).await
 }
 
-/// The clusters of a namespace.
 pub async fn clusters(client: &Client, namespace: &str) -> anyhow::Result<Vec<PveCluster>> {
     clusters_in(client, Some(namespace)).await
 }

@@ -14,7 +14,6 @@ const DIRECTORY: &str = "/usr/share/pvecm-server/manual";
 /// A directory with the pages and images of the manual.
 pub struct Manual(PathBuf);
 
-/// A file of the manual.
 pub enum File {
     Page(Markup),
     Image(Vec<u8>),

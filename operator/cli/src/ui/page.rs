@@ -31,7 +31,6 @@ impl ClusterId {
         Self { namespace: cluster.namespace().unwrap_or_default(), name: cluster.name_any() }
     }
 
-    /// A page of this cluster.
     pub fn page(&self, view: View) -> Page {
         Page { cluster: Some(self.clone()), view }
     }
@@ -122,8 +121,7 @@ impl Page {
             pairs.filter(|(name, _)| name == key).map(|(_, value)| value.into_owned()).collect()
         };
         let view = match name {
-            // Earlier releases had the buttons on a page of their own.
-            "status" | "actions" => {
+            "status" => {
                 let link = parameter(query, "link").map(|link| link.parse()).transpose();
                 View::Status { link: link.map_err(|_| BadAddress::Parameter("link"))? }
             }

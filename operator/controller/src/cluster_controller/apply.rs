@@ -290,7 +290,7 @@ async fn finish(
                 message: message.clone(),
             });
         }
-        status.outcome = Some(outcome.into());
+        status.outcome = Some(outcome);
         status.message = Some(message);
         status.conditions.clear();
         (status.sealed, status.certificates) = Default::default();
@@ -330,7 +330,7 @@ fn progress(seen: &Observation) -> Vec<HostProgress> {
         Some(HostProgress {
             host: name.to_string(),
             stage: i32::try_from(applied.stage).ok()?,
-            result: applied.result.into(),
+            result: applied.result,
             message: limited(&applied.message),
         })
     };

@@ -136,7 +136,6 @@ pub enum Action {
     Sweep(Tombstone),
     /// Remove a leaving node from these node lists in /etc/pve.
     CleanReferences {
-        /// The node.
         node: NodeName,
         /// The entries that name this node together with other nodes.
         references: BTreeSet<Reference>,
@@ -146,7 +145,6 @@ pub enum Action {
     /// Generate a QDevice key and a certificate request for the QNetd host (witness), and store
     /// them next to the current ones for later use.
     RequestCertificate {
-        /// The cluster name for the certificate.
         cluster: ClusterName,
         /// The CA certificate of the QNetd host, in PEM.
         authority: String,
@@ -160,7 +158,6 @@ pub enum Action {
     /// Decrypt the cluster-wide QDevice key and certificate that were sent to this host, and store
     /// them next to the current ones for later use.
     ImportCertificate {
-        /// The cluster name in the certificate.
         cluster: ClusterName,
         /// The CA certificate of the QNetd, in PEM.
         authority: String,

@@ -24,10 +24,7 @@ pub enum StageKind<'a> {
         recovers_quorum: bool,
     },
     /// Hosts in the nodelist start corosync for the first time, and the members verify that.
-    Join {
-        /// The hosts that join.
-        joiners: &'a BTreeMap<NodeId, HostName>,
-    },
+    Join { joiners: &'a BTreeMap<NodeId, HostName> },
     /// All hosts of a new cluster start together. The only host in the stage's group is the first
     /// node, which keeps its database.
     Form {

@@ -19,24 +19,17 @@ pub enum Probe {
         value: Option<String>,
     },
     /// This link is connected to every other host that takes part in the stage.
-    LinkConnected {
-        /// The link.
-        link: LinkNumber,
-    },
+    LinkConnected { link: LinkNumber },
     /// The daemons that start in this stage were started with this value of a key that a reload
     /// cannot change.
     StartedWith {
         /// The cmap key.
         key: String,
-        /// The value.
         value: String,
     },
     /// The new authkey is installed where corosync read it, and every link has since stayed up long
     /// enough for a key mismatch to be detected.
     AuthkeyTaken {},
     /// The membership consists of exactly these nodes.
-    Membership {
-        /// The node IDs.
-        nodes: Vec<NodeId>,
-    },
+    Membership { nodes: Vec<NodeId> },
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::action::Action;
@@ -35,7 +36,9 @@ impl ConfText {
 }
 
 /// The worst impact that a change can have on the cluster's workloads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub enum Risk {
     /// Nothing stops.
     Live,
@@ -63,7 +66,7 @@ impl Risk {
 }
 
 /// The type of a stage.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Course {
     /// Each host in `actions` acts, confirms and rolls back on its own.
     Local,
@@ -90,7 +93,6 @@ pub enum Course {
 pub struct Stage {
     /// A one-sentence description.
     pub summary: String,
-    /// The risk of this stage.
     pub risk: Risk,
     /// The stage type.
     pub course: Course,
@@ -269,7 +271,7 @@ impl Stage {
 }
 
 /// The result of a stage on one host.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum StageResult {
     /// The host has accepted and prepared the stage. Nothing has changed yet.
     Prepared,

@@ -9,7 +9,6 @@ use crate::ids::{NodeId, NodeName};
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Tombstone {
-    /// The node's name.
     pub name: NodeName,
     /// Its corosync node ID.
     pub node_id: NodeId,

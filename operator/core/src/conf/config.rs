@@ -179,7 +179,6 @@ impl<'d, A: From<&'d str>> Config<A> {
 }
 
 impl<A> Config<A> {
-    /// Returns the node with this ID.
     pub fn node(&self, id: NodeId) -> Option<&Node<A>> {
         self.nodes.iter().find(|node| node.id == id)
     }

@@ -20,7 +20,6 @@ pub enum CarryError {
     /// A node has a host name instead of an IP address, so there are no host bits to reuse.
     #[error("cannot derive an address for node {node}: link {link} uses the host name {name}")]
     HostName {
-        /// The node.
         node: String,
         /// The host name that the node has instead of an address.
         name: String,
@@ -30,9 +29,7 @@ pub enum CarryError {
     /// The current address and the new subnet are in different IP families.
     #[error("node {node} has {address} on link {link}, but {network} is in a different IP family")]
     Family {
-        /// The node.
         node: String,
-        /// Its address.
         address: IpAddr,
         /// The link that the host parts are taken from.
         link: LinkNumber,
@@ -48,7 +45,6 @@ pub enum CarryError {
     SeveralNetworks {
         /// A node.
         one: String,
-        /// Its network.
         first: IpNet,
         /// A node in a different network.
         other: String,
@@ -60,7 +56,6 @@ pub enum CarryError {
     /// The result would be the network address or the IPv4 broadcast address.
     #[error("node {node} would get {address}, which is not a usable host address in {network}")]
     NoHost {
-        /// The node.
         node: String,
         /// The derived address.
         address: IpAddr,

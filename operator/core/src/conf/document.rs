@@ -107,7 +107,6 @@ struct Step {
 }
 
 impl SectionPath {
-    /// The root section.
     pub fn root() -> Self {
         Self::default()
     }

@@ -22,7 +22,6 @@ pub(super) fn u32_of(number: u64) -> u32 {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Valued<T> {
-    /// The value.
     pub value: T,
     /// Whether the default applies, because the key is unset or 0.
     pub is_default: bool,
@@ -75,7 +74,6 @@ impl Timers {
 /// The cipher and hash for cluster traffic. Each is `none` if disabled.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Encryption {
-    /// The cipher.
     pub cipher: String,
     /// The hash that signs each packet.
     pub hash: String,

@@ -19,7 +19,6 @@ pub static CODE: Code = Code {
 /// A way to store text other than plain UTF-8 with line feeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Encoding {
-    /// UTF-8 that starts with a byte order mark.
     #[error(
         "the file starts with a UTF-8 byte order mark (BOM); save it as UTF-8 without a BOM, or \
          run `sed -i '1s/^\\xef\\xbb\\xbf//' FILE`"

@@ -239,9 +239,7 @@ impl Compression {
 /// How traffic is encrypted and signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Crypto {
-    /// The cipher.
     pub cipher: Cipher,
-    /// The hash.
     pub hash: Hash,
 }
 

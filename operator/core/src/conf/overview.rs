@@ -46,7 +46,6 @@ pub struct Overview {
 pub struct Row {
     /// The key's dotted path.
     pub key: String,
-    /// The value.
     pub value: String,
     /// The line, counted from 1. `None` if the key is unset and the value is its default.
     pub line: Option<usize>,
@@ -75,7 +74,6 @@ pub struct TotemView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LinkView {
-    /// Its number.
     pub number: u32,
     /// How many nodes have an address on it.
     pub nodes: usize,
@@ -121,7 +119,6 @@ pub struct NodeView {
 pub struct QuorumView {
     /// `provider`. Without one there is no quorum service.
     pub provider: Option<String>,
-    /// The votes.
     #[serde(flatten)]
     pub votes: Votes,
     /// `two_node`.

@@ -35,7 +35,6 @@ impl<'d> Patch<'d> {
         self.splices.replace(line, &[before, space.as_bytes(), value.as_bytes(), after]);
     }
 
-    /// Removes a line.
     pub(super) fn remove(&mut self, line: &Mark) {
         self.splices.remove(line.span());
     }

@@ -55,7 +55,6 @@ impl Splices {
         self.splices.push((span, start..self.pieces.len()));
     }
 
-    /// Removes a range.
     pub(crate) fn remove(&mut self, span: Range<usize>) {
         self.replace(span, &[]);
     }

@@ -31,9 +31,7 @@ pub enum ConfError {
     NoKey {
         /// The line that opens the section.
         line: usize,
-        /// The section.
         section: String,
-        /// The key.
         key: &'static str,
     },
     /// The value is invalid for the key.
@@ -41,7 +39,6 @@ pub enum ConfError {
     BadValue {
         /// The key's line.
         line: usize,
-        /// The key.
         key: String,
         /// The value as written.
         value: String,
@@ -51,7 +48,6 @@ pub enum ConfError {
     /// A setting that some corosync version accepts, but the operator does not support.
     #[error("line {line}: `{what}` is not supported: {why}")]
     NotUnderstood {
-        /// The line.
         line: usize,
         /// The key or section, with its value where that matters.
         what: String,
@@ -75,7 +71,6 @@ pub enum ConfError {
     UnevenLinks {
         /// The line that opens the node's section.
         line: usize,
-        /// The node.
         node: NodeId,
         /// The link that it lacks.
         link: LinkNumber,
@@ -85,12 +80,7 @@ pub enum ConfError {
         "cannot set `{key}` to `{value}`: use 1 to 255 printable ASCII characters without spaces, \
          `#` or braces"
     )]
-    Unwritable {
-        /// The key.
-        key: String,
-        /// The value.
-        value: String,
-    },
+    Unwritable { key: String, value: String },
     /// pmxcfs uses the first `config_version: N` in the file, even in a comment (pve.md 3.3).
     #[error(
         "corosync reads config_version {corosync}, but pmxcfs reads {pmxcfs}; it uses the first \

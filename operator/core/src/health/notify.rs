@@ -37,7 +37,6 @@ const FLAP_WINDOW_SECS: i64 = 86_400;
 pub struct Situation<'a> {
     /// The cluster's settings.
     pub settings: &'a Settings,
-    /// This node.
     pub node: &'a str,
     /// The problems that it sees.
     pub problems: &'a [Problem],

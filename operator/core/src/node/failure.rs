@@ -60,7 +60,6 @@ pub enum CheckFailure {
     /// A file does not have the stage's configuration.
     #[error("{file} differs from the expected file with config_version {version}")]
     FileDiffers {
-        /// The file.
         file: ManagedFile,
         /// The stage's version.
         version: ConfigVersion,
@@ -118,7 +117,6 @@ pub enum CheckFailure {
     /// This host's corosync has not loaded the configuration.
     #[error("corosync on this host runs version {running}, not {expected}")]
     RunsOtherVersion {
-        /// Its version.
         running: ConfigVersion,
         /// The configuration's version.
         expected: ConfigVersion,
@@ -129,7 +127,6 @@ pub enum CheckFailure {
     /// A member's corosync has not loaded the configuration.
     #[error("node {node} runs version {}, not {expected}", running.as_deref().unwrap_or("none"))]
     MemberRunsOtherVersion {
-        /// The member.
         node: NodeId,
         /// Its version in cmap.
         running: Option<String>,
@@ -139,7 +136,6 @@ pub enum CheckFailure {
     /// A cmap key does not have the stage's value.
     #[error("running {key} is {}, not {}", quoted(running.as_deref()), quoted(expected.as_deref()))]
     OtherRunningValue {
-        /// The key.
         key: String,
         /// Its value, if it exists.
         running: Option<String>,
@@ -152,7 +148,6 @@ pub enum CheckFailure {
         started.as_deref().unwrap_or("(unknown)")
     )]
     OtherStartValue {
-        /// The key.
         key: String,
         /// Its value, if the agent saw the start.
         started: Option<String>,
@@ -168,7 +163,6 @@ pub enum CheckFailure {
     /// A link that the stage relies on is down.
     #[error("link {link} to node {node} is not connected")]
     LinkDown {
-        /// The link.
         link: LinkNumber,
         /// The peer.
         node: NodeId,
@@ -187,12 +181,7 @@ pub enum CheckFailure {
     ExcludedNodeIsMember(NodeId),
     /// A node that was declared powered off is starting.
     #[error("node {node} is excluded from the stage but link {link} to it is connected")]
-    ExcludedNodeIsConnected {
-        /// The node.
-        node: NodeId,
-        /// The connected link.
-        link: LinkNumber,
-    },
+    ExcludedNodeIsConnected { node: NodeId, link: LinkNumber },
     /// The stage can stall the cluster, and HA is armed.
     #[error("high availability is active on this host, and its watchdog could reset it")]
     WatchdogCouldReset,
@@ -281,7 +270,6 @@ pub enum CheckFailure {
     GuestOnRemovedNode {
         /// The guest's ID.
         guest: u32,
-        /// The removed node.
         node: NodeName,
     },
 
@@ -329,7 +317,6 @@ pub enum CheckFailure {
     NotOneAddress {
         /// The traffic that uses the network.
         traffic: Traffic,
-        /// The network.
         network: IpNet,
         /// This host's addresses in it.
         found: BTreeSet<IpAddr>,

@@ -10,7 +10,6 @@ pub enum NotAdmitted {
     /// It comes from a stale operator, or from a control plane that was restored from a backup.
     #[error("change {change} is older than change {highest}, which this host has already accepted")]
     Older {
-        /// The change.
         change: ChangeNumber,
         /// The newest change that this host has accepted.
         highest: ChangeNumber,
@@ -23,7 +22,6 @@ pub enum NotAdmitted {
 /// The stage that the operator has released to the hosts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Release {
-    /// The change.
     pub change: ChangeNumber,
     /// Digest of its plan.
     pub digest: Digest,
@@ -34,7 +32,6 @@ pub struct Release {
 /// A released stage that this host has to run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Selected {
-    /// The stage.
     pub stage: Stage,
     /// The configuration before the stage. `None` if there is no cluster yet.
     pub parent: Option<Parent>,
@@ -100,7 +97,7 @@ mod tests {
     /// A host that accepted change 5 and ended its first stage with this result.
     fn ledger(result: StageResult) -> Ledger {
         let Release { change, digest, stage } = release(5, 1);
-        let last = Some(Last { change, digest, stage, result, message: String::new() });
+        let last = Some(Last { change, digest, stage, result, message: String::new(), code: None });
         Ledger { highest: change, digest: Some(digest), last, ..Ledger::default() }
     }
 

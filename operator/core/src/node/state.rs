@@ -12,6 +12,7 @@ use crate::node::boot_check::Idle;
 use crate::plan::drift::{HostDrift, Places, of_host};
 use crate::pve::ha::Ha;
 use crate::situation::host_faults::NodeDirectories;
+use crate::situation::join_requirements::RootLoginRefusal;
 
 /// The cmap key that corosync-qdevice needs in order to start.
 pub const QDEVICE_MODEL: &str = "quorum.device.model";
@@ -59,7 +60,7 @@ pub struct HostState {
     /// Nothing is known to listen on port 22.
     pub lacks_ssh: bool,
     /// Why sshd refuses root's key, if it is known to.
-    pub root_login_refusal: Option<String>,
+    pub root_login_refusal: Option<RootLoginRefusal>,
     /// Why corosync is not running, if known.
     pub idle: Option<Idle>,
     /// The certificates of its QDevice.

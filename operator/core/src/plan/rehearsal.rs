@@ -6,7 +6,6 @@ use super::next::Next;
 use super::pending::Motive;
 use crate::ids::HostName;
 use crate::kinds::common::plan::host_stage::edits_not_allowed;
-use crate::reason::phrases::around_gateway_edit;
 use crate::reason::{Cause, Field, Obstacle, STEP};
 use crate::situation::Situation;
 use crate::situation::problem::listed;
@@ -72,20 +71,14 @@ fn refusals(answers: &Answers<'_>, of_planner: Option<&Obstacle>) -> Option<Obst
     for (node, answer) in answers {
         answer.refusals.iter().for_each(|text| nodes_by_text.entry(text).or_default().push(node));
     }
+    let others = nodes_by_text.into_iter().map(|(text, nodes)| {
+        Obstacle::new(Cause::HostRefusesEdit, format!("{}: {text}", listed(&nodes)))
+    });
     let cure = Field::of_cluster("management.gateway").choose();
-    let mut gateway = None;
-    let mut others = Vec::new();
-    for (text, nodes) in nodes_by_text {
-        let refused = |text: &str| {
-            Obstacle::new(Cause::HostRefusesEdit, format!("{}: {text}", listed(&nodes)))
-        };
-        match around_gateway_edit(text) {
-            Some((before, after)) => {
-                gateway.get_or_insert_with(|| refused(&format!("{before}{STEP}{after}")));
-            }
-            None => others.push(refused(text)),
-        }
-    }
+    let gateway = answers.iter().find_map(|(node, answer)| {
+        let text = answer.gateway_refusal.as_ref()?;
+        Some(Obstacle::new(Cause::HostRefusesEdit, format!("{node}: {text}; {STEP}")))
+    });
     let is_said = of_planner.is_some_and(|it| it.cures.contains(&cure));
     let gateway = gateway.filter(|_| !is_said).map(|it| it.cured_by([cure]));
     gateway.into_iter().chain(others).take(MOST_PLACES).reduce(Obstacle::along_with)

@@ -15,7 +15,6 @@ use crate::situation::observed::HostView;
 /// Such a link, and the networks to which it may have moved.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StaleLink {
-    /// The link.
     pub link: LinkNumber,
     /// The networks in which every running node has one address. Never empty.
     pub candidates: Vec<IpNet>,

@@ -32,6 +32,8 @@ pub enum Event {
     /// [`Effect::RunChecks`] finished. An error may also arrive later, while this host waits for
     /// the others.
     Checks(Result<(), String>),
+    /// [`Effect::RunChecks`] failed, because a measured network path or an address is unusable.
+    UnusablePath(String),
     /// [`Effect::Write`] finished. `Ok` means that the new configuration was read back.
     Written(Result<(), String>),
     /// A round of the checks that the stage took effect (probes) finished on this host. An error is

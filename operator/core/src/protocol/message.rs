@@ -139,7 +139,6 @@ pub struct AuthkeyState {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Attempt {
-    /// The change.
     pub change: ChangeNumber,
     /// The stage, counted from 1.
     pub stage: u32,
@@ -151,7 +150,6 @@ pub struct Attempt {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Message {
-    /// The attempt.
     pub attempt: Attempt,
     /// The sender. The receiver drops the message if the process group reports a different sender.
     pub from: NodeId,
@@ -211,4 +209,7 @@ pub struct Record {
     /// about to.
     #[serde(default)]
     pub stopped: bool,
+    /// The rollback of a join waits, because quorum depends on the joining host.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub postponed: bool,
 }

@@ -12,7 +12,6 @@ use crate::ids::{HostName, NodeId};
 pub struct Setup {
     /// This host.
     pub me: NodeId,
-    /// The attempt.
     pub attempt: Attempt,
     /// The stage type. Never `Local`, in which hosts act without coordination.
     pub course: Course,

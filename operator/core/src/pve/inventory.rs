@@ -28,8 +28,7 @@ pub struct Inventory<'a> {
     pub guests: &'a BTreeSet<u32>,
     /// Entries of the cluster's configuration that name the node.
     pub references: &'a BTreeSet<Reference>,
-    /// SDN settings, resource mappings and cron jobs that name the node. An older agent reports
-    /// none.
+    /// SDN settings, resource mappings and cron jobs that name the node.
     pub node_settings: &'a BTreeSet<NodeSetting>,
     /// Storages that both this node and another node use.
     pub shared_storages: &'a BTreeSet<String>,

@@ -8,8 +8,13 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 /// A kind of setting that can name a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub enum SettingKind {
     /// An SDN zone that is restricted to some nodes.
     SdnZone,
@@ -34,7 +39,6 @@ pub enum SettingKind {
 /// One setting that names a node.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct NodeSetting {
-    /// Its kind.
     pub kind: SettingKind,
     /// The name of its section. A cron job has none, so this is its line number.
     pub name: String,

@@ -1,11 +1,14 @@
 //! Every kind of problem, with its severity, its effect and the symptoms that it explains.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::reason::Page;
 
 /// How urgent a problem is, the most urgent first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub enum Severity {
     /// The cluster has no quorum because of it, has quorum twice, or has lost changes to /etc/pve.
     Critical,
@@ -98,7 +101,6 @@ impl Code {
         self.page().reason
     }
 
-    /// The code with this name.
     pub fn named(name: &str) -> Self {
         Self::ALL.iter().copied().find(|code| code.name() == name).unwrap_or(Self::Unrecognised)
     }

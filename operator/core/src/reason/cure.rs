@@ -13,7 +13,6 @@ use crate::pve::ha::DisarmObstacle;
 pub enum Cure {
     /// Give a field a value.
     Set {
-        /// The field.
         #[serde(flatten)]
         field: Field,
         /// The value in YAML. `None` if the administrator has to choose it.
@@ -25,7 +24,6 @@ pub enum Cure {
         /// The list.
         #[serde(flatten)]
         field: Field,
-        /// The entries.
         entries: Vec<String>,
     },
     /// Remove a field, or an entry of a list.

@@ -13,7 +13,6 @@ mod cure;
 mod groups;
 mod obstacle;
 mod page;
-pub(crate) mod phrases;
 pub mod program;
 pub(crate) mod refusal;
 mod remark;

@@ -22,7 +22,6 @@ use crate::kinds::common::plan::baseline::not_enrolled;
 use crate::kinds::remove::cleans_manual_removal;
 use crate::kinds::rescue::host::may_interrupt;
 use crate::plan::{Proposal, State};
-use crate::reason::phrases::list_same_losses;
 use crate::reason::{Cause, Class, Means, Obstacle, Page, Remark, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::HighAvailability;
@@ -94,7 +93,6 @@ impl NextStep {
 }
 
 impl ManagedCluster {
-    /// Decides the next step.
     pub fn decide(&self) -> NextStep {
         let mut decision = match (&self.open, &self.cluster) {
             (Some(change), _) => open_change(self, change),
@@ -298,6 +296,15 @@ fn outdated_import(state: &ManagedCluster, change: &OpenChange) -> Option<Refusa
     let is_same = PlanIdentity::of(&plan.stages) == PlanIdentity::of(&change.stages);
     (is_same && !list_same_losses(&plan.stages, &change.stages))
         .then(|| Refusal::ImportUnsafe { host: host.clone(), why: "its losses have changed" })
+}
+
+/// A `PveChange` has the losses of an import only in the summary that was approved, so another
+/// wording needs another approval.
+fn list_same_losses(one: &[Stage], other: &[Stage]) -> bool {
+    fn summaries(stages: &[Stage]) -> impl Iterator<Item = &String> {
+        stages.iter().filter(|stage| stage.checks_import()).map(|stage| &stage.summary)
+    }
+    summaries(one).eq(summaries(other))
 }
 
 /// Whether an ordinary change has to make way for a rescue. Hosts that are in its stage stay there

@@ -37,7 +37,6 @@ pub enum Effect {
 /// The desired entry for the cluster's name at a witness.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Registration {
-    /// The witness.
     pub witness: HostName,
     /// The entry, or `None` to remove it.
     pub entry: Option<WitnessEntry>,
@@ -50,6 +49,5 @@ pub struct Handoff {
     pub secrets: Vec<Relayed>,
     /// The hosts for which the Secret still has to be encrypted, with their public keys.
     pub encrypt_for: BTreeMap<HostName, String>,
-    /// Certificates.
     pub certificates: Vec<Relayed>,
 }

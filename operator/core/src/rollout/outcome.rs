@@ -1,7 +1,13 @@
 //! The outcome of a change.
 
-/// How a change ended, as its `status.outcome` records it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// How the change ended. `Succeeded`: every stage is applied on every host. `RolledBack`: one stage
+/// failed and was rolled back; earlier stages remain applied. `Superseded`: it was dropped in
+/// favour of a newer desired state. `Failed`: it is neither applied nor rolled back, and an
+/// administrator must intervene.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 pub enum Outcome {
     /// All stages are applied.
     Succeeded,

@@ -14,7 +14,6 @@ use super::staleness::{gone, replaced};
 use super::wait::HostWait;
 use crate::change::{ConfText, Stage, StageKind, StageResult};
 use crate::ids::HostName;
-use crate::reason::phrases::names_its_host;
 use crate::situation::observed::HostView;
 
 /// The progress of the current stage across all hosts.
@@ -239,11 +238,9 @@ fn host_result(
     }
 }
 
-/// Formats the message from a host's status so that it names one host. The message of a result that
-/// the agents agreed on already starts with the name of the affected host. No decision depends on
-/// this.
+/// Names the host in its message. A result that the agents agreed on names the affected host already.
 fn with_host(host: &HostName, stage: &Stage, message: &str) -> String {
-    if names_its_host(message, stage) { message.to_owned() } else { format!("{host}: {message}") }
+    if stage.is_local() { format!("{host}: {message}") } else { message.to_owned() }
 }
 
 /// Ends the stage if a host has applied a newer change, or another one with this number. That

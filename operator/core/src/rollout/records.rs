@@ -74,7 +74,6 @@ pub struct SecretOffer {
 /// The last stage of a change that a host has confirmed or left behind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConfirmedStage {
-    /// The change.
     pub change: ChangeNumber,
     /// The stage, counted from 1, or 0 if there is none.
     pub stage: usize,
@@ -114,8 +113,7 @@ pub struct ChangeRecord {
     pub is_own: bool,
     /// The generation of the spec that asked for it.
     pub generation: i64,
-    /// The summary of its plan.
-    pub summary: String,
+    pub number: ChangeNumber,
     /// One of its stages disarms high availability.
     pub disarms_ha: bool,
     /// Its outcome, if it has ended.
@@ -143,7 +141,6 @@ pub struct Relayed {
 pub struct OpenChange {
     /// The object's name.
     pub name: String,
-    /// Its number.
     pub number: ChangeNumber,
     /// The digest of its plan, computed as the agents do.
     pub digest: Digest,

@@ -10,7 +10,6 @@ use super::status::{StallReason, Status, WaitReason};
 use crate::change::{Action, Plan, PlanIdentity, Proposed, Risk, Stage, Tombstone};
 use crate::pve::ha::HaState;
 use crate::reason::Cause;
-use crate::reason::phrases::reports_unfit_path;
 
 /// How long to wait after the first and the second failure of a spec generation. There is no retry
 /// after the third.
@@ -60,8 +59,9 @@ fn after_failures(state: &ManagedCluster, proposed: &Plan<Proposed>) -> Option<D
         return stalled(StallReason::Failed { change, error });
     }
     // The measurement is repeated until its result is clear, so another attempt would add nothing.
-    if reports_unfit_path(&error) {
-        return stalled(StallReason::UnfitPath { change, error });
+    let mut applied = state.observed.hosts.values().filter_map(|view| view.applied.as_ref());
+    if applied.any(|applied| applied.change == last.number && applied.unusable_path) {
+        return stalled(StallReason::UnusablePath { change, error });
     }
     // Each attempt to edit a host could cut it off for a while, so the administrator starts the next.
     let edits_hosts = proposed.stages.iter().any(Stage::edits_hosts) && is_same(last);
@@ -178,7 +178,7 @@ mod tests {
             plan
         };
         let failed = repair("restartPmxcfs", 4);
-        let record = ChangeRecord { summary: failed.summary.clone(), ..Default::default() };
+        let record = ChangeRecord::default();
         let mut state = ManagedCluster::default();
         state.plan_identities.insert(record.name.clone(), PlanIdentity::of(&failed.stages));
 

@@ -177,11 +177,10 @@ impl ManagedCluster {
     fn interruptible_hosts(&self) -> impl Iterator<Item = &HostName> {
         let open = self.open.as_ref().filter(|change| !change.stages.iter().any(Stage::repairs));
         let is_superseded = |number: ChangeNumber| {
-            let suffix = format!("-{}", number.0);
             self.changes.iter().any(|change| {
                 change.is_own
                     && change.outcome == Some(Outcome::Superseded)
-                    && change.name.ends_with(&suffix)
+                    && change.number == number
             })
         };
         self.observed.hosts.iter().filter_map(move |(host, view)| {

@@ -195,7 +195,7 @@ pub enum StallReason {
     },
     /// A host measured a network path of the last change and refused it.
     #[error("{error}; change the spec, or fix the network and run `{}`", retry_command(.change))]
-    UnfitPath {
+    UnusablePath {
         /// The name of that change.
         change: String,
         /// The message of its outcome.
@@ -221,7 +221,7 @@ impl StallReason {
             Self::Blocked(cause, _) | Self::Stage(cause, _) => Reason::Cause(*cause),
             Self::Refused(refusal) => Reason::Cause(refusal.cause()),
             Self::Failed { .. } => Reason::Failed,
-            Self::RetriesExhausted { .. } | Self::UnfitPath { .. } => Reason::RolledBack,
+            Self::RetriesExhausted { .. } | Self::UnusablePath { .. } => Reason::RolledBack,
             Self::KeySharingFailed(_) => Reason::KeySharingFailed,
             Self::ObjectUnreadable(_) => Reason::ObjectUnreadable,
             Self::InternalError(_) => Reason::InternalError,

@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 
 use ipnet::IpNet;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use crate::conf::{LinkOptions, LoggingOptions, TotemOptions};
 use crate::ids::{ClusterName, HostName, LinkNumber, NodeId, NodeName};
@@ -73,7 +75,6 @@ impl DesiredCluster {
 /// A desired member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredNode {
-    /// The node name.
     pub name: NodeName,
     /// The `PveHost` of this machine.
     pub host: HostName,
@@ -86,14 +87,11 @@ pub struct DesiredNode {
     pub addresses: BTreeMap<LinkNumber, String>,
 }
 
-/// A desired link.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DesiredLink {
-    /// The link's number.
     pub number: LinkNumber,
     /// Each node uses its only address in this network.
     pub network: Option<IpNet>,
-    /// The desired link options.
     pub options: LinkOptions,
     /// Latency and loss limits, checked before the link is used. `None` means the defaults.
     pub limits: Option<Limits>,
@@ -119,7 +117,7 @@ pub struct Rollout {
 }
 
 /// How to handle manual edits.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Drift {
     /// Revert manual edits with a normal change.
     #[default]
@@ -129,7 +127,7 @@ pub enum Drift {
 }
 
 /// How to handle entries in /etc/pve that name a leaving node, such as storages and HA rules.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Removal {
     /// The removal is blocked until an administrator removes the references.
     #[default]
@@ -140,7 +138,7 @@ pub enum Removal {
 }
 
 /// Whether changes start automatically.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Approval {
     /// Changes up to [`Rollout::max_risk`] start automatically.
     #[default]
@@ -151,7 +149,7 @@ pub enum Approval {
 
 /// The highest risk that starts without approval. Recovery and dissolution have no variant here,
 /// because they always need approval.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum MaxRisk {
     /// Nothing stops.
     #[default]

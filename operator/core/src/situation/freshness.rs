@@ -163,6 +163,7 @@ mod tests {
                 stage: 2,
                 result: StageResult::Acting,
                 message: String::new(),
+                unusable_path: false,
             });
         }
         let failed = world.host(3);

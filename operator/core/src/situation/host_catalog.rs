@@ -38,7 +38,6 @@ pub enum CatalogReport {
     Pending,
     /// Reading failed with this message.
     Unreadable(String),
-    /// The catalog.
     Read(Catalog),
 }
 

@@ -139,7 +139,6 @@ pub struct HostView {
     pub lossy_links: BTreeSet<(LinkNumber, NodeId)>,
     /// Keys that have differed for some time between /etc/pve, the local disk and the daemon.
     pub drift: Vec<HostDrift>,
-    /// The host's HA state.
     pub ha: HaState,
     /// The host's `ha-manager` supports `disarm-ha`.
     pub can_disarm: bool,
@@ -209,7 +208,6 @@ pub struct FileView {
 /// How far a host got with the last stage that it worked on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AppliedStage {
-    /// The change.
     pub change: ChangeNumber,
     /// Digest of the change's plan. After a restore of the API server, another plan may have the
     /// same number.
@@ -220,6 +218,8 @@ pub struct AppliedStage {
     pub result: StageResult,
     /// Details of the result. May be empty.
     pub message: String,
+    /// The host has refused the stage because a network path or an address is unusable.
+    pub unusable_path: bool,
 }
 
 impl ObservedCluster {

@@ -15,11 +15,9 @@ pub(crate) const AUTHORITY_FILE: &str = "pve-root-ca.pem";
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Subject {
-    /// The node.
     pub node: Option<String>,
     /// The other node of a pair.
     pub peer: Option<String>,
-    /// The link.
     pub link: Option<LinkNumber>,
     /// A unit, a file, a new address, a port, the witness or the time of an event.
     pub component: Option<String>,
@@ -65,6 +63,9 @@ pub struct Problem {
     /// A reboot's evidence as data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub timeline: Vec<TimelineEntry>,
+    /// The node's local time of a reboot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub local_time: Option<String>,
     /// A report or a test that may name another cause is still missing.
     #[serde(skip)]
     pub is_tentative: bool,
@@ -144,6 +145,7 @@ impl Problem {
             is_tentative,
             stops_node,
             is_harmless: false,
+            local_time: None,
         }
     }
 

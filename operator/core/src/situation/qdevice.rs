@@ -126,7 +126,6 @@ pub struct WitnessView {
     pub absence: Option<Absence>,
     /// corosync-qnetd is running.
     pub serves: bool,
-    /// Its addresses.
     pub addresses: Vec<IpAddr>,
     /// Its CA certificate.
     pub authority: Option<Authority>,

@@ -32,6 +32,8 @@ pub struct Rehearsal {
     pub intent: Intent,
     /// Why the host would refuse its edits.
     pub refusals: Vec<String>,
+    /// Why the host cannot keep its gateway, if the intent has no other.
+    pub gateway_refusal: Option<String>,
     /// The uses that are not accepted.
     pub uses: BTreeSet<Use>,
     /// The firewall admits the host's former network only because that is its management network.

@@ -56,7 +56,6 @@ pub enum Misasked {
 /// A set of simultaneous failures.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Event {
-    /// The nodes that are lost.
     pub lost: BTreeSet<NodeId>,
     /// Whether the QNetd host is lost.
     pub witness_lost: bool,

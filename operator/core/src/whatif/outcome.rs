@@ -52,7 +52,6 @@ pub struct Member {
     pub present: u64,
     /// Whether it counts the QDevice's votes.
     pub has_device: bool,
-    /// Whether it is quorate.
     pub quorate: bool,
 }
 

@@ -97,7 +97,6 @@ impl Pki {
         Self { directory: directory.into() }
     }
 
-    /// The directory.
     pub fn directory(&self) -> &Path {
         &self.directory
     }

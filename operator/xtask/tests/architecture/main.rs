@@ -61,6 +61,7 @@ const PURE_CRATES: &[&str] = &[
     "memchr",
     "percent-encoding",
     "regex-lite",
+    "schemars",
     "serde",
     "serde_json",
     "sha2",

@@ -12,14 +12,13 @@ use crate::ui::serve_html;
 
 const CONFIG: &str = "/etc/pvecm-server/config.yaml";
 const RESTART: &str = "systemctl restart pvecm-server && pvecm-server status --wait 120";
-const ROUTES: [&str; 11] = [
+const ROUTES: [&str; 10] = [
     "",
     "status",
     "guests",
     "changes",
     "change",
     "whatif",
-    "actions",
     "action",
     "run",
     "events/status",

@@ -65,7 +65,14 @@ fn assert_answers_late_peer(meanwhile: impl FnOnce(&mut Ledger)) {
     let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
     let phase = Phase::RolledBack { sentence: "late".to_owned() };
     let remaining_ms = Some(0);
-    let record = Record { phase, remaining_ms, writer: None, restored: false, stopped: false };
+    let record = Record {
+        phase,
+        remaining_ms,
+        writer: None,
+        restored: false,
+        stopped: false,
+        postponed: false,
+    };
     let fake = FakeHost::member("totem {\n}\n");
     let store = Arc::new(MemoryStore::default());
     let stage = serde_json::from_value(json!({

@@ -45,7 +45,7 @@ fn ping(fake: &FakeHost, lost: u64) {
 }
 
 fn fault(class: ApiLinkClass) -> HostLinkFault {
-    HostLinkFault { link: 1, node_id: 3, class, message: None }
+    HostLinkFault { link: 1, node_id: 3, class, flaps: false, message: None }
 }
 
 fn lossy() -> HostLinkFault {

@@ -31,7 +31,14 @@ fn begin_stage(fake: &FakeHost, agent: &mut Agent, course: &str, remaining_ms: u
     }));
     let phase = Phase::Going;
     let remaining_ms = Some(remaining_ms);
-    let record = Record { phase, remaining_ms, writer: None, restored: false, stopped: false };
+    let record = Record {
+        phase,
+        remaining_ms,
+        writer: None,
+        restored: false,
+        stopped: false,
+        postponed: false,
+    };
     let attempt = Attempt { change: ChangeNumber(1), stage: 1, attempt: 1 };
     let pending = pending(fake, attempt, stage.unwrap(), record);
     agent.ledger_file.change(|ledger| ledger.pending = Some(pending)).unwrap();

@@ -35,7 +35,14 @@ fn pending(fake: &FakeHost) -> Pending {
     });
     let phase = Phase::Holds;
     let remaining_ms = Some(0);
-    let record = Record { phase, remaining_ms, writer: None, restored: false, stopped: false };
+    let record = Record {
+        phase,
+        remaining_ms,
+        writer: None,
+        restored: false,
+        stopped: false,
+        postponed: false,
+    };
     let attempt = Attempt { change: ChangeNumber(7), stage: 3, attempt: 1 };
     super::pending(fake, attempt, serde_json::from_value(stage).unwrap(), record)
 }

@@ -100,7 +100,7 @@ fn a_refused_root_login_is_noticed_by_the_timer_and_reaches_the_planner() {
     let mut host = PveHost::new("n1", PveHostSpec::default());
     host.status.clone_from(&published.borrow());
     let view = pvecm_crds::convert::host_view(&host, (true, jiff::Timestamp::UNIX_EPOCH), "", None);
-    assert_eq!(view.unwrap().fitness.root_login_refusal, refusal);
+    assert_eq!(view.unwrap().fitness.root_login_refusal, refusal.map(|it| it.to_string()));
 }
 
 /// A name that two hosts resolve differently is reported. A name that does not resolve is harmless.

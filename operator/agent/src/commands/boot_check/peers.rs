@@ -76,8 +76,8 @@ fn answer(name: &str, output: &[u8]) -> Option<Said> {
     let (mode, files) = std::str::from_utf8(output).ok()?.split_once('\n')?;
     let mode = u32::from_str_radix(mode.trim(), 16).ok()?;
     let weight = if mode & WRITABLE == 0 { Weight::Alone } else { Weight::Quorate };
-    // A key with a forced command runs the query of the agent that installed it. Older agents asked
-    // for only one file.
+    // A key with a forced command runs the query that authorized_keys has stored, which may ask for
+    // only one file.
     let files = files.strip_prefix(FIRST).unwrap_or(files);
     let (cluster, disk) = match files.split_once(SECOND) {
         Some((cluster, disk)) => (cluster, Some(disk.to_owned())),

@@ -73,7 +73,6 @@ pub struct StoredState {
 pub struct Units {
     /// The agent's unit is active.
     pub agent_runs: bool,
-    /// The boot check's unit is enabled.
     pub boot_check_enabled: bool,
 }
 
@@ -82,7 +81,6 @@ pub struct Units {
 pub struct Facts {
     /// The time of this host.
     pub now: Timestamp,
-    /// The bootstrap file.
     pub bootstrap: BootstrapFile,
     /// The result of connecting to the API server; `None` without a valid bootstrap file.
     pub reach: Option<Result<ConnectivityInfo, ConnectivityError>>,

@@ -315,6 +315,7 @@ fn reports_the_state_of_the_ledger() {
             stage: 2,
             result: StageResult::Failed,
             message: "edited manually".to_owned(),
+            code: None,
         };
         facts.held.ledger = Ok(Ledger { last: Some(last), ..Ledger::default() });
     });

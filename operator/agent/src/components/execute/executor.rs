@@ -8,7 +8,7 @@ use pvecm_core::change::{Kind, StageKind, StageResult};
 use pvecm_core::ids::NodeId;
 use pvecm_core::kinds::checks::verify_stage;
 use pvecm_core::kinds::rescue::host::may_interrupt;
-use pvecm_core::node::ledger::{Last, Ledger, Pending, StageEnd, StageStart};
+use pvecm_core::node::ledger::{Last, Ledger, Pending, ResultCode, StageEnd, StageStart};
 use pvecm_core::node::repair::Work;
 use pvecm_core::node::verify::which;
 use pvecm_core::protocol::{Attempt, Event, Message, WhichConfig};
@@ -31,7 +31,7 @@ use crate::host::ledger_file::{LedgerError, LedgerFile};
 use crate::host::observe::may_have_authkey;
 use crate::kinds::authkey;
 use crate::ports::Host;
-use crate::stage::error::ActionError;
+use crate::stage::error::{ActionError, StageError};
 use crate::stage::task::{EncryptedSecrets, Task};
 
 type LocalResult = Result<EncryptedSecrets, ActionError>;
@@ -377,7 +377,8 @@ impl Executor {
         let Some(run) = run else { return Ok(false) };
         let Some((result, message)) = run.outcome.clone() else { return Ok(false) };
         spans::emit(env, attempt, result, &message, run.steps());
-        end(env, ledger_file, attempt, result, message, EncryptedSecrets::new())?;
+        let code = run.code.filter(|_| result == StageResult::Refused);
+        end(env, ledger_file, attempt, (result, code), message, EncryptedSecrets::new())?;
         Ok(true)
     }
 
@@ -392,6 +393,13 @@ impl Executor {
         self.runs_local_stage = false;
         let steps = spans::local_steps(&*env.host.clock, ledger_file.ledger());
         let message = result.as_ref().err().map(ToString::to_string).unwrap_or_default();
+        let code = match &result {
+            Err(
+                ActionError::NotStarted(StageError::Path(fault))
+                | ActionError::RolledBack(StageError::Path(fault)),
+            ) => fault.is_conclusive().then_some(ResultCode::UnusablePath),
+            _other => None,
+        };
         let (result, sealed) = match result {
             Ok(sealed) => (StageResult::Confirmed, sealed),
             Err(ActionError::Unfinished(_)) => (StageResult::Confirmed, EncryptedSecrets::new()),
@@ -400,7 +408,7 @@ impl Executor {
             Err(ActionError::Failed(_)) => (StageResult::Failed, EncryptedSecrets::new()),
         };
         spans::emit(env, attempt, result, &message, &steps);
-        end(env, ledger_file, attempt, result, message, sealed)
+        end(env, ledger_file, attempt, (result, code), message, sealed)
     }
 }
 
@@ -418,7 +426,7 @@ fn end(
     env: &Env,
     ledger_file: &mut LedgerFile,
     attempt: Attempt,
-    result: StageResult,
+    (result, code): (StageResult, Option<ResultCode>),
     message: String,
     sealed: EncryptedSecrets,
 ) -> Result<(), LedgerError> {
@@ -429,7 +437,7 @@ fn end(
     let new_config_is_installed = ledger.pending.as_ref().is_some_and(|pending| {
         which(&pending.stage, None, env.state.pmxcfs_conf.as_deref()) == WhichConfig::New
     });
-    let last = Last { change: attempt.change, digest, stage: attempt.stage, result, message };
+    let last = Last { change: attempt.change, digest, stage: attempt.stage, result, message, code };
     let end = StageEnd { last, at: env.host.clock.now(), new_config_is_installed, sealed };
     ledger_file.change(|ledger| ledger.end_stage(&env.name, end))
 }

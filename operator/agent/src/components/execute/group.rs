@@ -14,7 +14,7 @@ use pvecm_core::kinds::authkey::host::AuthkeyProof;
 use pvecm_core::kinds::checks::check_still_prepared;
 use pvecm_core::kinds::checks::{current_file, has_taken_effect};
 use pvecm_core::kinds::restart::host::running_config;
-use pvecm_core::node::ledger::Pending;
+use pvecm_core::node::ledger::{Pending, ResultCode};
 use pvecm_core::node::state::HostState;
 use pvecm_core::node::verify::misses_rollback;
 use pvecm_core::protocol::{
@@ -55,6 +55,8 @@ pub struct GroupRun {
     last_runs: Option<WhichConfig>,
     /// The outcome, once there is one.
     pub outcome: Option<(StageResult, String)>,
+    /// Why the stage did not start, if it turns out not to.
+    pub code: Option<ResultCode>,
     jobs: Jobs,
     exchange: Exchange,
     daemon_lock: DaemonLock,
@@ -73,7 +75,6 @@ impl std::fmt::Debug for GroupRun {
 /// The context that all jobs share.
 #[derive(Debug, Clone)]
 pub struct Jobs {
-    /// The host.
     pub host: Host,
     /// This host's key for decrypting secrets.
     pub key: Arc<SealingKey>,
@@ -125,6 +126,7 @@ impl GroupRun {
             last_active: None,
             last_runs: None,
             outcome: None,
+            code: None,
             jobs,
             exchange: Exchange::default(),
             daemon_lock: DaemonLock::default(),
@@ -154,6 +156,13 @@ impl GroupRun {
             // Report the running configuration again, even if the restart did not change it.
             self.last_runs = None;
         }
+        self.code = self.code.or(match &event {
+            Event::UnusablePath(_) => Some(ResultCode::UnusablePath),
+            Event::Delivered(Message { phase: Phase::GaveUp { .. }, .. }) => {
+                Some(ResultCode::GaveUp)
+            }
+            _other => None,
+        });
         self.is_joining &= !matches!(event, Event::Acted(_));
         let now = self.jobs.host.clock.now().millis;
         let effects = self.machine.on(event, now);
@@ -163,7 +172,7 @@ impl GroupRun {
     /// Fails the stage without waiting for the other agents, so that a rescue can begin.
     pub fn interrupt(&mut self, ledger_file: &mut LedgerFile) -> Result<(), LedgerError> {
         let now = self.jobs.host.clock.now().millis;
-        let effects = self.machine.interrupt("a rescue has replaced the change".to_owned(), now);
+        let effects = self.machine.interrupt("a rescue has replaced the change", now);
         self.execute(effects, ledger_file)
     }
 
@@ -380,7 +389,11 @@ fn result(outcome: Outcome) -> (StageResult, String) {
 /// Converts the protocol's record to the stage result and message that the API reports.
 pub fn progress(record: Option<&Record>) -> (StageResult, String) {
     let Some(record) = record else { return (StageResult::Prepared, String::new()) };
-    let sentence = record.phase.sentence().to_owned();
+    let mut sentence = record.phase.sentence().to_owned();
+    if record.postponed && !record.phase.is_outcome() {
+        sentence += "; the rollback waits, because quorum depends on the joining host. Bring the \
+                     missing members back, or declare them dead";
+    }
     let result = match &record.phase {
         Phase::Unwritten { .. } => StageResult::Refused,
         Phase::Prepared { .. } | Phase::GaveUp { .. } => StageResult::Prepared,

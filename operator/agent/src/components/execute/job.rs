@@ -82,7 +82,7 @@ impl Job {
         let keys = pending.keys.as_ref();
         let message = |error: StageError| error.to_string();
         Some(match effect {
-            Effect::RunChecks => Event::Checks(self.checks().map_err(message)),
+            Effect::RunChecks => checked(self.checks()),
             Effect::Write => Event::Written(self.write().await.map_err(message)),
             Effect::WriteBack { over_parent } => self.write_back(over_parent).await,
             Effect::Lock => {
@@ -244,6 +244,15 @@ impl Job {
             Part::Restarts => start_with(host, stage, parent.as_deref(), WhichConfig::Back).await,
             Part::Reloads | Part::EditsDatacenter | Part::Watches | Part::None => Ok(()),
         }
+    }
+}
+
+fn checked(result: Result<(), StageError>) -> Event {
+    match result {
+        Err(StageError::Path(fault)) if fault.is_conclusive() => {
+            Event::UnusablePath(fault.to_string())
+        }
+        other => Event::Checks(other.map_err(|error| error.to_string())),
     }
 }
 

@@ -148,7 +148,7 @@ fn reports<'a>(change: &'a PveChange, pending: &Pending) -> Vec<Report<NodeId, &
     let hosts = change.status.iter().flat_map(|status| &status.hosts);
     let of_stage = hosts.filter(|host| u32::try_from(host.stage) == Ok(pending.attempt.stage));
     let report = |host: &'a HostProgress| {
-        let vote = match StageResult::from(host.result) {
+        let vote = match host.result {
             StageResult::RolledBack => Vote::RolledBack,
             StageResult::Refused => Vote::Unwritten,
             StageResult::Failed => Vote::Failed,

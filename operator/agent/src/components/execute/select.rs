@@ -16,7 +16,6 @@ use pvecm_crds::{PveChange, PveHost};
 /// A stage that the operator has released to the hosts, and that this host has to work on.
 #[derive(Debug, Clone)]
 pub struct Released {
-    /// The change.
     pub change: ChangeNumber,
     /// Digest of its plan.
     pub digest: Digest,
@@ -24,7 +23,6 @@ pub struct Released {
     pub asked_by: AskedBy,
     /// The stage's number, counted from 1.
     pub number: u32,
-    /// The stage.
     pub stage: Stage,
     /// The configuration before the stage. `None` if there is no cluster yet.
     pub parent: Option<Parent>,
@@ -36,8 +34,7 @@ pub struct Released {
     pub sealed: Option<String>,
     /// The certificate that the witness (QNetd host) issued for this host, in PEM.
     pub certificate: Option<String>,
-    /// When the members stop waiting for the joining host, by that host's clock. An older operator
-    /// does not set it.
+    /// When the members stop waiting for the joining host, by that host's clock.
     pub join_deadline: Option<Timestamp>,
 }
 
@@ -69,7 +66,6 @@ pub enum ChangeRefusal {
     /// The plan has invalid values.
     #[error("cannot parse change {change}: {source}")]
     InvalidPlan {
-        /// The change.
         change: ChangeNumber,
         /// The cause.
         source: Box<ConvertError>,
@@ -80,9 +76,7 @@ pub enum ChangeRefusal {
          {deadline}; pvecm-operator plans the join again when this change has ended"
     )]
     MissedJoin {
-        /// This host.
         host: HostName,
-        /// The change.
         change: ChangeNumber,
         /// The stage's number.
         stage: u32,

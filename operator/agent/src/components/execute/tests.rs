@@ -210,8 +210,14 @@ fn a_member_whose_pmxcfs_is_down_writes_the_rollback_to_its_own_disk() {
     let fake = FakeHost::member(&text(1));
     let store = Arc::<MemoryStore>::default();
     let phase = Phase::RolledBack { sentence: String::new() };
-    let record =
-        Record { phase, remaining_ms: None, writer: None, restored: false, stopped: false };
+    let record = Record {
+        phase,
+        remaining_ms: None,
+        writer: None,
+        restored: false,
+        stopped: false,
+        postponed: false,
+    };
     let ended = Pending { record: Some(record), ..pending(&fake, stage(Course::Write), None) };
     LedgerFile::open(store.clone()).unwrap().change(|it| it.pending = Some(ended)).unwrap();
     fake.world().disk.insert(DiskFile::Conf, text(2).into());

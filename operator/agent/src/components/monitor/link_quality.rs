@@ -66,6 +66,7 @@ impl LinkMonitor {
             link: i32::from(link.get()),
             node_id: i64::from(node.get()),
             class: watch.told().into(),
+            flaps: watch.flaps(),
             message: watch.because().map(str::to_owned),
         }));
         faults.sort_by_key(|fault| (fault.node_id, fault.link));
@@ -81,6 +82,7 @@ pub(crate) fn broken_links(corosync: &CorosyncView) -> Vec<HostLinkFault> {
             link: i32::from(link.get()),
             node_id: i64::from(node.get()),
             class: LinkClass::Broken.into(),
+            flaps: false,
             message: None,
         })
         .collect()
@@ -96,6 +98,6 @@ fn at(fault: &HostLinkFault) -> Option<At> {
 fn resume_watch(fault: &HostLinkFault) -> LinkWatch {
     match fault.class.into() {
         LinkClass::Broken => LinkWatch::default(),
-        class => LinkWatch::of(class, fault.message.clone()),
+        class => LinkWatch::of(class, fault.message.clone(), fault.flaps),
     }
 }

@@ -109,7 +109,13 @@ impl LossCheck {
             let node_id = i64::from(node.get());
             faults.retain(|fault| (fault.link, fault.node_id) != (link, node_id));
             let message = Some(figures.clone());
-            faults.push(HostLinkFault { link, node_id, class: LinkClass::Lossy, message });
+            faults.push(HostLinkFault {
+                link,
+                node_id,
+                class: LinkClass::Lossy,
+                flaps: false,
+                message,
+            });
         }
         faults.sort_by_key(|fault| (fault.node_id, fault.link));
         faults

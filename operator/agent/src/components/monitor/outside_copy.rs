@@ -28,7 +28,7 @@ const RETRY: Duration = Duration::from_secs(20);
 /// The time in which the other agents get the same settings, and say so.
 const SETTLES: Duration = Duration::from_secs(6);
 
-/// An agent that can write copies. An older agent sends none, so it is never chosen.
+/// An agent that can write copies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Candidate {
     node: String,

@@ -10,7 +10,7 @@ use pvecm_core::ids::{HostName, NodeName};
 use pvecm_core::net::host_files::Settings;
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::inventory::Inventory;
-use pvecm_core::node::ledger::{AskedBy, Last, Ledger};
+use pvecm_core::node::ledger::{AskedBy, Last, Ledger, ResultCode};
 use pvecm_core::node::repair::ChangeState;
 use pvecm_core::node::state::{CorosyncView, HostState, InterfaceAddress, StoredCertificate};
 use pvecm_core::plan::drift::HostDrift;
@@ -96,9 +96,9 @@ pub(crate) fn status(seen: &HostState, identity: &Identity, known: Option<&str>)
         storage_servers: storage_servers.iter().take(64).map(storage_server).collect(),
         storages: storages.iter().take(256).map(Into::into).collect(),
         ha: Some(HostHa {
-            state: seen.ha.state.into(),
+            state: seen.ha.state,
             can_disarm: identity.installed.ha_manager.as_deref().is_some_and(knows_disarm),
-            disarm_obstacle: seen.ha.obstacle.map(Into::into),
+            disarm_obstacle: seen.ha.obstacle,
         }),
         ledger: Some(LedgerStatus::default()),
         ..PveHostStatus::default()
@@ -246,7 +246,7 @@ pub(super) fn ledger(ledger: &Ledger) -> LedgerStatus {
 
 /// The progress of the unfinished stage, or else the result of the last one.
 pub(crate) fn applied(ledger: &Ledger) -> Option<AppliedStage> {
-    let Last { change, digest, stage, result, message } = match &ledger.pending {
+    let Last { change, digest, stage, result, message, code } = match &ledger.pending {
         None => ledger.last.clone()?,
         Some(pending) => {
             let (result, message) = if pending.stage.kind() == StageKind::Local {
@@ -255,15 +255,23 @@ pub(crate) fn applied(ledger: &Ledger) -> Option<AppliedStage> {
                 progress(pending.record.as_ref())
             };
             let at = pending.attempt;
-            Last { change: at.change, digest: ledger.digest?, stage: at.stage, result, message }
+            Last {
+                change: at.change,
+                digest: ledger.digest?,
+                stage: at.stage,
+                result,
+                message,
+                code: None,
+            }
         }
     };
     Some(AppliedStage {
         change: number(change.0),
         change_digest: digest.to_string(),
         stage: i32::try_from(stage).unwrap_or(i32::MAX),
-        result: result.into(),
+        result,
         message: pvecm_crds::limited(&message),
+        unusable_path: code == Some(ResultCode::UnusablePath),
     })
 }
 

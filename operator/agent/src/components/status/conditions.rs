@@ -49,9 +49,12 @@ pub(crate) fn of_member(
         links_healthy(faults),
         drifted(drift),
     ];
-    // A condition instead of a field, so that older CRDs accept the status.
-    all.extend(state.root_login_refusal.as_deref().map(|why| {
-        ConditionUpdate::wrong(kind::ROOT_LOGIN_ALLOWED, Cause::RootLoginRefused, limited(why))
+    all.extend(state.root_login_refusal.as_ref().map(|why| {
+        ConditionUpdate::wrong(
+            kind::ROOT_LOGIN_ALLOWED,
+            Cause::RootLoginRefused,
+            limited(&why.to_string()),
+        )
     }));
     all
 }
@@ -150,7 +153,7 @@ pub(super) fn applied(stage: Option<&AppliedStage>, refusal: Option<&str>) -> Co
         return ConditionUpdate::wrong(kind::APPLIED, Reason::ChangeRefused, refusal);
     }
     let Some(stage) = stage else { return ConditionUpdate::fine(kind::APPLIED) };
-    let (is_true, reason) = match StageResult::from(stage.result) {
+    let (is_true, reason) = match stage.result {
         StageResult::Confirmed => (true, Reason::AsWanted),
         StageResult::Prepared | StageResult::Acting => (false, Reason::ChangeInProgress),
         StageResult::RolledBack => (false, Reason::RolledBack),

@@ -109,7 +109,6 @@ fn put_links(env: &Env, sheet: &mut MetricsText<'_>, facts: &Facts) {
     sheet.put("link_pings_answered_total", "counter", answered, all);
 }
 
-/// All stage results.
 const RESULTS: [StageResult; 6] = [
     StageResult::Prepared,
     StageResult::Acting,

@@ -115,7 +115,6 @@ pub struct PlanView {
     pub interruption: Interruption,
     /// The last stage that the hosts may start, counted from 1; 0 before the change starts.
     pub released: u32,
-    /// The stages.
     pub stages: Vec<StageView>,
     /// Its description in one line.
     #[serde(skip)]
@@ -140,7 +139,6 @@ pub struct PlanView {
 pub struct StageView {
     /// Its description in one line.
     pub summary: String,
-    /// Its risk.
     pub risk: Risk,
     /// The hosts that it interrupts.
     pub interruption: Interruption,
@@ -170,7 +168,6 @@ pub struct PlanSource<'a> {
     pub parent: Option<Parent>,
     /// The content of `parent`, if it is the result of an earlier change that no host has yet.
     pub parent_text: Option<&'a str>,
-    /// Its stages.
     pub stages: &'a [Stage],
     /// What it loses, and what else the administrator should know.
     pub remarks: &'a [Remark],

@@ -68,7 +68,6 @@ impl Observation {
             && observed.hosts.get(host).is_some_and(|view| is_off_and_unlisted(view, observed))
     }
 
-    /// The change with this name.
     pub fn change(&self, name: &str) -> Option<&PveChange> {
         let mut changes = self.changes.iter().map(AsRef::as_ref);
         changes.find(|change: &&PveChange| change.metadata.name.as_deref() == Some(name))

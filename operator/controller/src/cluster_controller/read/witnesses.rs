@@ -17,7 +17,6 @@ use crate::heartbeat::Liveness;
 /// A host that runs corosync-qnetd.
 #[derive(Debug)]
 pub struct Witness {
-    /// Its PveHost.
     pub host: Arc<PveHost>,
     /// Its heartbeat state.
     pub heard: Liveness,

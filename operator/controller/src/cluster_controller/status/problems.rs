@@ -155,7 +155,7 @@ fn list_entry(
     let happened = problem.happened_secs().and_then(|it| Timestamp::from_second(it).ok());
     let began = happened.map_or_else(|| seconds(now, age), Time);
     entry.since = before.map_or(Some(began), |it| it.since.clone());
-    entry.severity = problem.severity_after(time_listed(&entry, now)).into();
+    entry.severity = problem.severity_after(time_listed(&entry, now));
     entry
 }
 

@@ -37,7 +37,6 @@ pub enum ConvertError {
         line: usize,
         /// The node, by name or address.
         node: String,
-        /// The node ID.
         id: u32,
     },
     /// `Nodeid N appears twice in corosync.conf`.
@@ -45,7 +44,6 @@ pub enum ConvertError {
     NodeIdTwice {
         /// The line that opens the second node's section.
         line: usize,
-        /// The node ID.
         id: u32,
     },
     /// `for a multi-link configuration, all nodes must have a 'name' attribute`.
@@ -66,7 +64,6 @@ pub enum ConvertError {
         line: usize,
         /// The node, by name or address.
         node: String,
-        /// The link.
         link: u32,
     },
     /// corosync 2 finds its own address from `bindnetaddr`, but knet needs every node's address.
@@ -77,7 +74,6 @@ pub enum ConvertError {
     RingWithoutAddresses {
         /// The line that opens the section.
         line: usize,
-        /// The ring.
         ring: u32,
     },
     /// corosync 2 uses the last section for a ring, whereas knet merges them.
@@ -85,7 +81,6 @@ pub enum ConvertError {
     RingTwice {
         /// The line that opens the second section.
         line: usize,
-        /// The ring.
         ring: u32,
     },
 }

@@ -27,28 +27,21 @@ pub struct Change {
 pub enum What {
     /// A node is added to the nodelist.
     NodeAdded {
-        /// The node.
         node: String,
         /// Its addresses by link.
         addresses: BTreeMap<u32, String>,
     },
     /// A node is removed from the nodelist.
-    NodeRemoved {
-        /// The node.
-        node: String,
-    },
+    NodeRemoved { node: String },
     /// A node keeps its name but has a different ID.
     NodeIdChanged {
-        /// The node.
         node: String,
         /// The old ID, if any.
         from: Option<u32>,
         /// The new ID, if any.
         to: Option<u32>,
     },
-    /// A link is added.
     LinkAdded {
-        /// The link.
         link: u32,
         /// The addresses by node.
         addresses: BTreeMap<String, String>,
@@ -56,15 +49,10 @@ pub enum What {
         options: BTreeMap<String, String>,
     },
     /// No node has an address on the link any more.
-    LinkRemoved {
-        /// The link.
-        link: u32,
-    },
+    LinkRemoved { link: u32 },
     /// A remaining node's address on a remaining link is changed, added or removed.
     AddressChanged {
-        /// The node.
         node: String,
-        /// The link.
         link: u32,
         /// The old address.
         from: Option<String>,

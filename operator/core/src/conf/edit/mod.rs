@@ -51,7 +51,6 @@ pub enum EditError {
     NodeExists {
         /// The ID of the existing node.
         id: NodeId,
-        /// Its name.
         name: String,
     },
     /// A reload accepts an empty nodelist, which breaks the cluster (corosync.md 5.1).
@@ -74,20 +73,10 @@ pub enum EditError {
     NoPriority(LinkNumber),
     /// corosync rejects a file in which the nodes have different links (corosync.md 5.2).
     #[error("node {node} needs an address on link {link}")]
-    AddressMissing {
-        /// The node.
-        node: NodeId,
-        /// The link.
-        link: LinkNumber,
-    },
+    AddressMissing { node: NodeId, link: LinkNumber },
     /// corosync accepts such a file and isolates one of the two nodes (corosync.md 9.1).
     #[error("address {address} is already used by node {node}")]
-    AddressInUse {
-        /// The address.
-        address: String,
-        /// The node that uses it.
-        node: NodeId,
-    },
+    AddressInUse { address: String, node: NodeId },
 }
 
 /// Sets `totem.config_version`. Fails if the key is missing, or if pmxcfs would read a different
@@ -192,7 +181,6 @@ pub fn remove_section(document: &Document, path: &SectionPath) -> Result<Documen
     applied(splices)
 }
 
-/// Sets the name of a node.
 pub fn set_name(document: &Document, id: NodeId, name: &NodeName) -> Result<Document, EditError> {
     let config = Config::borrow(document)?;
     let (_, view) = node_view(document, &config, id)?;
@@ -204,7 +192,6 @@ pub fn set_name(document: &Document, id: NodeId, name: &NodeName) -> Result<Docu
     applied(splices)
 }
 
-/// Sets the votes of a node.
 pub fn set_votes(document: &Document, id: NodeId, votes: u32) -> Result<Document, EditError> {
     let config = Config::borrow(document)?;
     let (_, view) = node_view(document, &config, id)?;

@@ -11,7 +11,6 @@ use super::kind::Kind;
 pub struct Section {
     /// The dotted path, such as `totem.interface`. A `*` matches any name.
     pub path: &'static str,
-    /// Its keys.
     pub keys: &'static [Key],
 }
 
@@ -35,7 +34,6 @@ pub struct Key {
 /// How a change of a key takes effect, and the source for that.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Change {
-    /// The effect.
     pub takes_effect: TakesEffect,
     /// The section in `operator/docs/facts` that documents it, such as `corosync.md 5.3`.
     pub source: &'static str,
@@ -130,7 +128,6 @@ impl fmt::Display for TakesEffect {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Standing {
-    /// In use.
     InUse,
     /// The former name of another key. It is undocumented but still works.
     OldName,

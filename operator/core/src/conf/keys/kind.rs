@@ -6,7 +6,6 @@ use std::fmt;
 /// The values that corosync 3.1.7 accepts for a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// A number.
     Number(Number),
     /// One of these values. Any other makes corosync reject the whole file.
     OneOf(&'static [&'static str]),
@@ -125,11 +124,9 @@ pub enum Unit {
     Millis,
     /// Seconds.
     Secs,
-    /// Bytes.
     Bytes,
     /// Per cent.
     Percent,
-    /// Votes.
     Votes,
 }
 
@@ -152,7 +149,6 @@ impl Unit {
 pub struct Number {
     /// The type that corosync's parser reads.
     pub width: Width,
-    /// The unit.
     pub unit: Unit,
     /// The range that corosync accepts for this key alone. Some keys also depend on others.
     pub accepted: Bounds,

@@ -3,7 +3,6 @@
 use super::view::Cluster;
 use crate::health::last_boot::TOGETHER_SECS;
 use crate::reason::code::Code;
-use crate::reason::phrases::time_of_reboot;
 use crate::situation::problem::{Problem, Subject};
 
 /// Replaces the last boots of all nodes by one problem, if they ended alike and at about one time.
@@ -17,7 +16,7 @@ pub(super) fn merge(cluster: &mut Cluster<'_>) -> Option<()> {
     }
     let name = first.subject.node.as_ref()?;
     let subject = Subject::default().part(first_secs);
-    let time = time_of_reboot(&first.headline)?;
+    let time = first.local_time.as_ref()?;
     let merged = if first.code == Code::NodeReset {
         let headline = format!("All nodes were reset by the HA watchdog at about {time}");
         let mut merged = Problem::new(Code::ClusterReset, subject, headline)

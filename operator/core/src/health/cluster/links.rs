@@ -12,7 +12,6 @@ use crate::health::host::missing_address;
 use crate::ids::LinkNumber;
 use crate::net::link_quality::{Large, LinkClass, Passage};
 use crate::reason::code::{Code, Severity};
-use crate::reason::phrases::counts_outages;
 use crate::reason::{Means, STEP};
 use crate::situation::host_health::{HostHealth, PathTest};
 use crate::situation::problem::{Problem, Subject, listed};
@@ -242,9 +241,7 @@ fn degraded(nodes: &[Member<'_>], link: LinkNumber) -> Vec<Problem> {
     let of_kind = |(class, code, state): (LinkClass, Code, &str)| {
         let figures = |from: Member<'_>, to: Member<'_>| {
             let (found, figures) = from.health?.degraded.get(&(link, to.node.id))?;
-            // The count of outages names a link that flaps.
-            (*found == class && !counts_outages(figures))
-                .then(|| format!("From {} to {}, {figures}.", from.name(), to.name()))
+            (*found == class).then(|| format!("From {} to {}, {figures}.", from.name(), to.name()))
         };
         let problem = |place: Place<'_, String>| {
             let next = format!(

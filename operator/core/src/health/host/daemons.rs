@@ -2,10 +2,10 @@
 
 use super::facts::{HostFacts, Unreadable};
 use super::units::start_command;
+use crate::node::ledger::ResultCode;
 use crate::pve::ha::HaState;
 use crate::pve::references::ReferenceKind;
 use crate::reason::code::Code;
-use crate::reason::phrases::reports_late_host;
 use crate::reason::{Means, STEP};
 use crate::situation::problem::{Problem, Subject, listed};
 
@@ -110,12 +110,12 @@ fn unstarted_guests(facts: &HostFacts<'_>) -> Option<Problem> {
 fn overload(facts: &HostFacts<'_>) -> Option<Problem> {
     let name = facts.name();
     let (load, cores) = facts.inspection.overload?;
-    facts.ledger.last.as_ref().filter(|last| reports_late_host(&last.message))?;
+    facts.ledger.last.as_ref().filter(|last| last.code == Some(ResultCode::GaveUp))?;
     let problem = facts.problem(Code::HostOverloaded, format!("{name} is overloaded"));
     Some(
         problem
             .because(format!(
-                "Its load average is above {load} on {cores} cores, and the last change failed because a host was late."
+                "Its load average is above {load} on {cores} cores, and the hosts gave up the last change before all were prepared."
             ))
             .then(format!("take load off {name}, or raise `rollout.confirmTimeoutSeconds` in the spec")),
     )

@@ -265,7 +265,6 @@ pub struct Interface {
     pub failed_cards: BTreeSet<String>,
     /// All interfaces below it, down to its cards.
     pub below: BTreeSet<String>,
-    /// The interface that it is a VLAN of.
     pub vlan_parent: Option<String>,
     /// The bridge or bond that it is a port of.
     pub master: Option<String>,
@@ -294,7 +293,6 @@ pub struct Bond {
 /// A systemd unit whose daemon does not work.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct UnitState {
-    /// It is masked.
     pub is_masked: bool,
     /// How its last run ended, such as `was killed by signal 9`. `None` after a normal stop.
     pub failure: Option<String>,
@@ -416,7 +414,6 @@ pub struct NodeCertificates {
 /// The parts of a certificate that are checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Certificate {
-    /// Its subject.
     pub subject: String,
     /// The subject of the certificate that signed it.
     pub issuer: String,

@@ -3,7 +3,6 @@
 use super::facts::HostFacts;
 use crate::health::last_boot::{Ending, LISTED_SECS, LastBoot, Trouble};
 use crate::reason::code::Code;
-use crate::reason::phrases::AT;
 use crate::reason::{Means, Step, TimelineEntry};
 use crate::situation::problem::{Problem, Subject};
 
@@ -14,12 +13,12 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Option<Problem> {
         return None;
     }
     let mut timeline = boot.events();
-    let went_down = format!("{name} went down without a shutdown, and started{AT}{}", boot.at);
+    let went_down = format!("{name} went down without a shutdown, and started at {}", boot.at);
     let (code, headline, remark, next) = match boot.ending {
         Ending::Shutdown | Ending::Unknown => return None,
         Ending::Watchdog => (
             Code::NodeReset,
-            format!("{name} was reset by the HA watchdog{AT}{}", boot.at),
+            format!("{name} was reset by the HA watchdog at {}", boot.at),
             timeline.is_empty().then_some(
                 "The agent saw no loss of quorum, of a link or of /etc/pve. The cause is unknown.",
             ),
@@ -50,6 +49,7 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Option<Problem> {
     let subject = Subject::node(name).part(boot.at_secs);
     let mut problem = Problem::new(code, subject, headline).because(lines.join("\n"));
     problem.timeline = timeline;
+    problem.local_time = Some(boot.at.clone());
     problem.set_steps(vec![next]);
     Some(problem)
 }

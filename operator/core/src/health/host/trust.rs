@@ -5,7 +5,7 @@ use super::units::broken_package;
 use crate::health::trials::{Function, Stop};
 use crate::node::root_keys::key_data;
 use crate::reason::code::Code;
-use crate::reason::phrases::cause_and_fix;
+use crate::situation::join_requirements::RootLoginRefusal;
 use crate::situation::problem::{AUTHORITY_FILE, Problem, Subject, listed};
 
 const DAY: i64 = 86_400;
@@ -78,8 +78,7 @@ fn sshd(facts: &HostFacts<'_>) -> Option<Problem> {
     if facts.state.lacks_ssh {
         return Some(stopped_sshd(facts));
     }
-    let refusal = facts.state.root_login_refusal.as_ref()?;
-    let (cause, fix) = cause_and_fix(refusal).unwrap_or((refusal, "correct that setting"));
+    let RootLoginRefusal { cause, fix } = facts.state.root_login_refusal.as_ref()?;
     let problem = migrations_fail(facts, Code::RootLoginRefused).because(format!("Its {cause}."));
     Some(problem.then(format!("{fix} on {}", facts.name())))
 }

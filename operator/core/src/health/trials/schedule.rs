@@ -23,7 +23,6 @@ const NEIGHBOURS: usize = 3;
 /// A node that is ready to be tried.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
-    /// Its name.
     pub name: String,
     /// Its management address.
     pub address: IpAddr,

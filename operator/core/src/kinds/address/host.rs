@@ -32,7 +32,6 @@ pub struct Machine<'a> {
 /// The interface that gets an address.
 #[derive(Debug, Clone, Copy)]
 pub struct Interface<'a> {
-    /// Its name.
     pub name: &'a str,
     /// Whether it is switched on.
     pub is_up: bool,

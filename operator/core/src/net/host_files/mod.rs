@@ -85,7 +85,7 @@ pub enum EditRefusal {
     NotInFiles(IpAddr),
     #[error("{INTERFACES} has no gateway that {0} could replace; add it there")]
     NoGateway(IpAddr),
-    #[error("the gateway {0} is not in the network of {1}; set `spec.management.gateway`")]
+    #[error("{}; set `spec.management.gateway`", gateway_outside(.0, .1))]
     GatewayOutside(IpAddr, IpNet),
     #[error("/etc/hosts does not give {0} the address {1}; correct it")]
     NotInHosts(String, IpAddr),
@@ -102,4 +102,9 @@ pub enum EditRefusal {
         "the name {0} would resolve to {1}, which this host does not have; correct /etc/hosts on it, or DNS"
     )]
     NameOfAnother(NodeName, IpAddr),
+}
+
+/// The fault of [`EditRefusal::GatewayOutside`], without its next step.
+pub fn gateway_outside(gateway: &IpAddr, address: &IpNet) -> String {
+    format!("the gateway {gateway} is not in the network of {address}")
 }

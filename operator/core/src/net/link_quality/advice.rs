@@ -9,7 +9,6 @@ use crate::ids::LinkNumber;
 /// The measurements of one link, taken from its worst path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LinkFigures {
-    /// The link.
     pub link: LinkNumber,
     /// The current `knet_link_priority`. The highest priority is active, and the lowest link number
     /// breaks ties.

@@ -43,7 +43,6 @@ impl Large {
 /// Round-trip times in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RoundTrips {
-    /// The median.
     pub median_us: u32,
     /// The 99th percentile.
     pub p99_us: u32,

@@ -12,8 +12,6 @@ use super::limits::Limits;
 use super::loss::Loss;
 use super::path::millis;
 
-/// How the verdict on a link that flaps begins.
-pub(crate) const KEEPS_GOING_DOWN: &str = "the link keeps going down";
 /// knet's counters for a link to one node, since corosync started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Pings {
@@ -68,12 +66,14 @@ struct Sample {
 struct Judged {
     class: LinkClass,
     because: Option<String>,
+    /// The class is due to outages, and not to lost pings.
+    flaps: bool,
 }
 
 impl LinkWatch {
     /// Resumes from a previously reported quality class.
-    pub fn of(class: LinkClass, because: Option<String>) -> Self {
-        Self { reported: Judged { class, because }, ..Self::default() }
+    pub fn of(class: LinkClass, because: Option<String>, flaps: bool) -> Self {
+        Self { reported: Judged { class, because, flaps }, ..Self::default() }
     }
 
     /// The reported class.
@@ -84,6 +84,11 @@ impl LinkWatch {
     /// The measurements that led to the class. The message only changes when the class does.
     pub fn because(&self) -> Option<&str> {
         self.reported.because.as_deref()
+    }
+
+    /// Whether the link counts as lossy because it keeps going down.
+    pub const fn flaps(&self) -> bool {
+        self.reported.flaps
     }
 
     /// Notes that the link is down. The pings that are lost meanwhile do not count, and neither
@@ -131,8 +136,8 @@ impl LinkWatch {
         self.outages <<= 1;
         let count = (outages & FLAPPING_POLLS).count_ones();
         if count >= OUTAGES && self.reported.class != LinkClass::Lossy {
-            let because = Some(format!("{KEEPS_GOING_DOWN}, {count} times so far"));
-            self.reported = Judged { class: LinkClass::Lossy, because };
+            let because = Some(format!("the link keeps going down, {count} times so far"));
+            self.reported = Judged { class: LinkClass::Lossy, because, flaps: true };
         }
         self.reported.class == LinkClass::Lossy && outages & QUIET_POLLS != 0
     }
@@ -162,7 +167,7 @@ impl LinkWatch {
         let enough = bad.map(|(at, _)| at).nth(SAMPLES_WITH_LOSS - 1)?;
         let total = totals[enough..].iter().find(|total| total.is_surely_above(limits))?;
         let because = limits.lost(total.lost.into(), total.sent.into());
-        Some(Judged { class: LinkClass::Lossy, because: Some(because) })
+        Some(Judged { class: LinkClass::Lossy, because: Some(because), flaps: false })
     }
 
     /// Uses the lower median of the recent samples. A host that freezes for half a second sends one
@@ -178,7 +183,7 @@ impl LinkWatch {
             let latency = millis(median);
             let limit = millis(limits.slow_us());
             let because = format!("latency is {latency}, above the warning threshold of {limit}");
-            Judged { class: LinkClass::Slow, because: Some(because) }
+            Judged { class: LinkClass::Slow, because: Some(because), flaps: false }
         })
     }
 }
@@ -315,7 +320,7 @@ mod tests {
 
     #[test]
     fn a_resumed_class_stays_until_there_are_enough_samples() {
-        let watch = LinkWatch::of(Lossy, Some("5 of 100 are lost".to_owned()));
+        let watch = LinkWatch::of(Lossy, Some("5 of 100 are lost".to_owned()), false);
         let mut knet = Knet { watch, ..Knet::new() };
         assert_eq!(knet.losing([0; 4]), [Lossy; 4]);
         assert_eq!(knet.watch.because(), Some("5 of 100 are lost"));

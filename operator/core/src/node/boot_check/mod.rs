@@ -31,7 +31,6 @@ pub struct Own {
 /// Another node that the boot check can ask.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Peer {
-    /// Its name.
     pub name: NodeName,
     /// Its addresses, ordered by link number.
     pub addresses: Vec<String>,

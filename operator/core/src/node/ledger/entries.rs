@@ -43,7 +43,6 @@ pub struct AskedBy {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Disarmed {
-    /// For this change.
     pub change: ChangeNumber,
     /// When the last stage of that change began or ended here.
     pub since: BootTime,
@@ -58,7 +57,6 @@ pub struct Disarmed {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Lowered {
-    /// For this change.
     pub change: ChangeNumber,
     /// When the last stage of that change began or ended here.
     pub since: BootTime,
@@ -142,16 +140,27 @@ impl Pending {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Last {
-    /// The change.
     pub change: ChangeNumber,
     /// Digest of its plan.
     pub digest: Digest,
     /// The stage, counted from 1.
     pub stage: u32,
-    /// Its result.
     pub result: StageResult,
     /// A short explanation, which may be empty.
     pub message: String,
+    /// Why the stage did not start, if a decision depends on that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<ResultCode>,
+}
+
+/// Why a stage did not start, as this host has seen it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum ResultCode {
+    /// This host has measured an unusable network path, or has found its new address in use.
+    UnusablePath,
+    /// A host gave up while it waited for the others to prepare.
+    GaveUp,
 }
 
 /// Values from this host's PveHost that a stage needs and its plan does not contain. They are

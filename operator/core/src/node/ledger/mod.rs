@@ -20,7 +20,7 @@ use crate::change::{Action, RepairAction, StageResult, Tombstone};
 use crate::ids::{ChangeNumber, Digest, HostName, NodeId};
 use crate::protocol::{Attempt, Message, Phase};
 pub use entries::{
-    Arrival, AskedBy, BootTime, ClaimFacts, Disarmed, Last, Lowered, Pending, Started,
+    Arrival, AskedBy, BootTime, ClaimFacts, Disarmed, Last, Lowered, Pending, ResultCode, Started,
 };
 
 /// The number of stage outcomes that are kept for members that were offline.

@@ -20,7 +20,14 @@ fn tombstone(name: &str, node_id: u32) -> Tombstone {
 }
 
 fn record(phase: Phase) -> Record {
-    Record { phase, remaining_ms: Some(10_000), writer: None, restored: false, stopped: false }
+    Record {
+        phase,
+        remaining_ms: Some(10_000),
+        writer: None,
+        restored: false,
+        stopped: false,
+        postponed: false,
+    }
 }
 
 /// The start of a stage whose only member performs `action`.
@@ -54,7 +61,8 @@ fn start(course: Course, action: Action) -> StageStart {
 
 fn end(result: StageResult) -> StageEnd {
     let digest = Digest::of(b"plan");
-    let last = Last { change: CHANGE, digest, stage: 1, result, message: String::new() };
+    let last =
+        Last { change: CHANGE, digest, stage: 1, result, message: String::new(), code: None };
     StageEnd { last, at: at("a", 2000), new_config_is_installed: false, sealed: BTreeMap::new() }
 }
 

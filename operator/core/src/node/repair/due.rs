@@ -60,11 +60,8 @@ pub trait Lookup {
 /// The input of [`verdict`].
 #[derive(Debug, Clone, Copy)]
 pub struct Situation<'a> {
-    /// This host.
     pub me: &'a HostName,
-    /// Its state.
     pub state: &'a HostState,
-    /// Its ledger.
     pub ledger: &'a Ledger,
     /// Whether it is paused.
     pub pause: Pause,

@@ -16,7 +16,6 @@ const TURN: Duration = Duration::from_secs(15);
 /// The circumstances of the decision.
 #[derive(Debug, Clone, Copy)]
 pub struct RearmContext<'a> {
-    /// Now.
     pub now: &'a BootTime,
     /// The delay after the last stage.
     pub grace: Duration,

@@ -31,7 +31,6 @@ use crate::situation::observed::{HostView, ObservedCluster};
 /// A drifted key, with the hosts that have the same values for it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Difference {
-    /// The hosts.
     pub hosts: Vec<HostName>,
     /// The key, such as `totem.interface[1].knet_link_priority`.
     pub key: String,

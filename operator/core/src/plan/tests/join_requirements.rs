@@ -33,7 +33,8 @@ fn state(world: &World) -> State {
 fn a_host_that_refuses_roots_key_neither_joins_nor_forms_a_cluster() {
     for (mut world, number) in [(joining(), 3), (World::new(3), 3), (World::new(3), 1)] {
         proven(&world);
-        world.host(number).fitness.root_login_refusal = root_login_refusal("permitrootlogin no\n");
+        world.host(number).fitness.root_login_refusal =
+            root_login_refusal("permitrootlogin no\n").map(|it| it.to_string());
         let message = blocks(&world, Cause::RootLoginRefused);
         assert!(message.starts_with(&format!("on n{number}, sshd refuses")), "{message}");
         assert!(message.contains("`PermitRootLogin no`"), "{message}");
@@ -60,7 +61,8 @@ fn the_guards_refuse_a_joiner_that_changed_after_the_join_was_planned() {
     let spoilers: [fn(&mut World); 2] = [
         |world| resolves(world, 3, &["192.0.2.7"]),
         |world| {
-            world.host(3).fitness.root_login_refusal = root_login_refusal("permitrootlogin no\n");
+            world.host(3).fitness.root_login_refusal =
+                root_login_refusal("permitrootlogin no\n").map(|it| it.to_string());
         },
     ];
     for spoil in spoilers {
@@ -76,7 +78,8 @@ fn the_guards_refuse_a_joiner_that_changed_after_the_join_was_planned() {
 fn a_member_with_either_fault_is_reported_and_blocks_nothing() {
     let mut world = World::running(3, &[0]);
     resolves(&mut world, 2, &["192.0.2.7"]);
-    world.host(1).fitness.root_login_refusal = root_login_refusal("permitrootlogin no\n");
+    world.host(1).fitness.root_login_refusal =
+        root_login_refusal("permitrootlogin no\n").map(|it| it.to_string());
     assert_eq!(state(&world), State::Settled);
     let remarks = remarks(&world);
     assert!(remarks.contains("the name n2 resolves to 192.0.2.7 on n2"), "{remarks}");

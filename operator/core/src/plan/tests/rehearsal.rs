@@ -69,6 +69,16 @@ fn the_obstacles_of_all_hosts_and_of_the_planner_are_listed_together() {
 }
 
 #[test]
+fn the_gateway_is_asked_for_once() {
+    let (blocked, _) = proposal(&Case::moving(), |number, answer| {
+        Some(Rehearsal { gateway_refusal: Some(format!("gateway {number} is outside")), ..answer })
+    });
+    let obstacle = blocked.obstacle.unwrap();
+    assert_eq!(obstacle.message, "n1: gateway 1 is outside; set `spec.management.gateway`");
+    assert_eq!(obstacle.cures, [Field::of_cluster("management.gateway").choose()]);
+}
+
+#[test]
 fn the_question_stays_the_same_during_a_move() {
     let mut case = Case::moving();
     let before = case.situation().intent().unwrap();

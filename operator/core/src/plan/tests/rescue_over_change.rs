@@ -24,6 +24,7 @@ fn during_addition(mut world: World, result: Option<StageResult>) -> ManagedClus
             stage: 1,
             result,
             message: String::new(),
+            unusable_path: false,
         });
     }
     let open = OpenChange {
@@ -90,9 +91,9 @@ fn a_stage_that_changes_more_than_links_ends_only_before_a_host_has_acted() {
 /// After a restore of the API server, the versions that the hosts' stage has reserved are unknown.
 #[test]
 fn the_rescue_is_planned_over_the_hosts_stage_only_if_its_change_is_known() {
-    for (name, is_known) in [("prod-9", true), ("prod-19", false)] {
+    for (number, is_known) in [(9, true), (19, false)] {
         let ended = ChangeRecord {
-            name: name.to_owned(),
+            number: ChangeNumber(number),
             is_own: true,
             outcome: Some(Outcome::Superseded),
             ..ChangeRecord::default()

@@ -7,7 +7,6 @@ use crate::protocol::message::Phase;
 use crate::protocol::outcome::{Learned, learn};
 use crate::protocol::setup::WhichConfig;
 use crate::protocol::vote::{Cast, Local, Role, Vote};
-use crate::reason::phrases::NOT_PREPARED;
 
 impl Machine {
     /// Takes steps until the phase is stable. This terminates because phases only advance.
@@ -94,10 +93,11 @@ impl Machine {
             Cast::First => self.begin(),
             Cast::Start => self.go(),
             Cast::Abort => {
-                let late = |id| format!("{} {NOT_PREPARED}", self.setup.name(id));
+                let late = |id| format!("{} was not prepared in time", self.setup.name(id));
                 let sentence = self.tally.votes.unprepared().map(late);
-                let sentence =
-                    sentence.unwrap_or_else(|| "no host was able to write to /etc/pve".to_owned());
+                let sentence = sentence.unwrap_or_else(|| {
+                    format!("{}: no host was able to write to /etc/pve", self.me())
+                });
                 self.enter(Phase::GaveUp { sentence });
             }
             Cast::AbortToo => {
@@ -185,7 +185,7 @@ impl Machine {
                 Some(why) => format!("{}: timed out: {why}", self.setup.name(id)),
                 None => format!("timed out waiting for the probes on {}", self.setup.name(id)),
             },
-            (None, None) => "timed out before the stage was confirmed".to_owned(),
+            (None, None) => format!("{}: timed out before the stage was confirmed", self.me()),
         };
         self.fault.as_ref().map_or_else(late, |fault| fault.what.clone())
     }

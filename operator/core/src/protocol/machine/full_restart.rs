@@ -77,7 +77,7 @@ impl Machine {
             self.say();
         } else {
             let what = "corosync.conf changed before all hosts had voted to start";
-            self.note_local_fault(what.to_owned());
+            self.note_local_fault(format!("{}: {what}", self.me()));
         }
     }
 

@@ -35,6 +35,14 @@ const UNABLE_MS: u64 = 30_000;
 /// restart can be lost in a ring change, so peers may not know that the agent lost its messages.
 const REPEAT_MS: u64 = 2_000;
 
+/// The undoing of this host's own actions.
+#[derive(Debug, Clone)]
+struct Undo {
+    runs: bool,
+    /// See [`Record::postponed`].
+    postponed: bool,
+}
+
 /// The state machine of one host in one attempt. All calls must use the same monotonic clock, in
 /// milliseconds.
 #[derive(Debug, Clone)]
@@ -54,7 +62,7 @@ pub struct Machine {
     write_back: RollbackWrite,
     /// Until this time, other hosts are preferred to lead a rollback.
     unable_until: u64,
-    undoing: bool,
+    undo: Undo,
     said_at: u64,
     fault: Option<Fault>,
     /// The last probe failure.
@@ -122,7 +130,10 @@ impl Machine {
             },
             write_back: RollbackWrite::Idle { not_before: now_ms },
             unable_until: now_ms,
-            undoing: false,
+            undo: Undo {
+                runs: false,
+                postponed: recovered.as_ref().is_some_and(|it| it.postponed),
+            },
             said_at: now_ms,
             fault: None,
             unheld: None,
@@ -175,6 +186,7 @@ impl Machine {
             Event::View(view) => self.on_view(view),
             Event::Delivered(message) => self.on_message(message),
             Event::Checks(result) => self.on_checks(result.err()),
+            Event::UnusablePath(why) => self.on_checks(Some(why)),
             Event::Written(result) => self.on_written(result.err()),
             Event::Probes(result) => self.on_probes(result.err()),
             Event::InForce(what) => self.setup.in_force = what,
@@ -205,10 +217,10 @@ impl Machine {
 
     /// Fails the stage without the other agents, and returns the effects to run. Nothing is rolled
     /// back, so the caller has to check [`crate::kinds::rescue::host::may_interrupt`].
-    pub fn interrupt(&mut self, why: String, now_ms: u64) -> Vec<Effect> {
+    pub fn interrupt(&mut self, why: &str, now_ms: u64) -> Vec<Effect> {
         self.now = now_ms;
         if self.unfinished() {
-            self.finish(&Phase::Failed { sentence: why });
+            self.finish(&Phase::Failed { sentence: format!("{}: {why}", self.me()) });
         }
         std::mem::take(&mut self.out)
     }
@@ -372,19 +384,24 @@ impl Machine {
         if what == WhichConfig::Other && self.unfinished() {
             self.note_late();
             self.finish(&Phase::Failed {
-                sentence: "the file was edited out of band during the rollback".to_owned(),
+                sentence: format!(
+                    "{}: the file was edited out of band during the rollback",
+                    self.me()
+                ),
             });
         }
     }
 
     fn on_rolled_back(&mut self, failure: Option<String>) {
-        self.undoing = false;
+        self.undo.runs = false;
         if !self.unfinished() {
             return;
         }
         match failure {
             None => self.finish(&Phase::RolledBack { sentence: self.rollback_reason() }),
-            Some(error) => self.finish(&Phase::Failed { sentence: error }),
+            Some(error) => {
+                self.finish(&Phase::Failed { sentence: format!("{}: {error}", self.me()) });
+            }
         }
     }
 
@@ -411,6 +428,7 @@ impl Machine {
             remaining_ms: self.deadline.map(|deadline| deadline.saturating_sub(self.now)),
             writer: self.writer,
             restored: self.restored,
+            postponed: self.undo.postponed,
             stopped: self.has_stopped(),
         }
     }

@@ -8,7 +8,6 @@ use crate::protocol::event::Effect;
 use crate::protocol::message::Phase;
 use crate::protocol::setup::WhichConfig;
 use crate::protocol::vote::{Role, Vote};
-use crate::reason::phrases::{POSTPONED, postponed_cause};
 
 impl Machine {
     pub(super) fn follow_rollback(&mut self) {
@@ -84,20 +83,20 @@ impl Machine {
     }
 
     pub(super) fn rollback_reason(&self) -> String {
-        let sentence = self.phase.as_ref().map(Phase::sentence).unwrap_or_default();
-        postponed_cause(sentence).unwrap_or(sentence).to_owned()
+        self.phase.as_ref().map(Phase::sentence).unwrap_or_default().to_owned()
     }
 
     /// Retries the rollback of a join later, because it would cost quorum now. If the operator has
     /// ended the change, the missing members are dead, and the joining host stays a member.
     pub(super) fn postpone_rollback(&mut self) {
         self.write_back = RollbackWrite::Idle { not_before: self.now + RETRY_MS };
-        self.undoing = false;
-        let Some(Phase::RollingBack { sentence }) = &self.phase else { return };
+        self.undo.runs = false;
+        let Some(Phase::RollingBack { .. }) = &self.phase else { return };
         if let Some(sentence) = self.given_up.clone() {
             self.finish(&Phase::Failed { sentence });
-        } else if postponed_cause(sentence).is_none() {
-            self.enter(Phase::RollingBack { sentence: format!("{sentence}{POSTPONED}") });
+        } else if !self.undo.postponed {
+            self.undo.postponed = true;
+            self.out.push(Effect::Persist(self.record()));
         }
     }
 
@@ -171,7 +170,7 @@ impl Machine {
     pub(super) fn step_joining(&mut self) {
         let is_member = self.view.quorate && self.view.members.contains(&self.setup.me);
         let timeout = (self.past(0) && !is_member)
-            .then(|| "timed out waiting to become a quorate member".to_owned());
+            .then(|| format!("{}: timed out waiting to become a quorate member", self.me()));
         if self.adopt() || self.cast(timeout) {
             return;
         }
@@ -192,8 +191,8 @@ impl Machine {
     }
 
     pub(super) fn undo(&mut self) {
-        if !self.undoing {
-            self.undoing = true;
+        if !self.undo.runs {
+            self.undo.runs = true;
             self.out.push(Effect::Undo);
         }
     }

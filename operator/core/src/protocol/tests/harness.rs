@@ -53,6 +53,7 @@ pub(super) fn recovered(me: u32, hosts: u32, phase: Phase) -> Setup {
         writer: Some(id(1)),
         restored: false,
         stopped: false,
+        postponed: false,
     };
     Setup { recovered: Some(record), ..setup(me, hosts) }
 }

@@ -54,10 +54,13 @@ fn restarting_member_fails_when_the_change_ended_without_it() {
         harness.on(Event::View(view([3], false)));
         harness.on(given_up());
         harness.tick_at(60_000);
-        if harness.did(&Effect::Undo) {
-            harness.on(Event::Undone(Err(WHY.to_owned())));
-        }
-        assert_eq!(harness.outcome(), Some(Outcome::Failed(WHY.to_owned())), "{phase:?}");
+        let why = if harness.did(&Effect::Undo) {
+            harness.on(Event::Undone(Err("corosync did not start".to_owned())));
+            "host 3: corosync did not start"
+        } else {
+            WHY
+        };
+        assert_eq!(harness.outcome(), Some(Outcome::Failed(why.to_owned())), "{phase:?}");
     }
 }
 

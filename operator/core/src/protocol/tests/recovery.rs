@@ -168,6 +168,7 @@ fn restored_host_takes_the_cluster_file_after_a_crash() {
         writer: None,
         restored: true,
         stopped: false,
+        postponed: false,
     };
     let setup = Setup { in_force: WhichConfig::New, recovered: Some(record), ..setup(3, 3) };
     assert!(Harness::start(setup).did(&Effect::TakeClusterFile));

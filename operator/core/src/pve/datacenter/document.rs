@@ -40,7 +40,6 @@ pub(super) enum What {
 /// A key and its value, as written in the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Entry<'a> {
-    /// The key.
     pub key: &'a [u8],
     /// The value, without white space around it. It may be empty.
     pub value: &'a [u8],

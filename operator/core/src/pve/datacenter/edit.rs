@@ -21,7 +21,6 @@ pub enum EditError {
     /// Proxmox VE would drop the resulting value.
     #[error("`{key}: {value}` cannot be written")]
     Value {
-        /// The key.
         key: &'static str,
         /// The value that was not written.
         value: String,

@@ -37,9 +37,7 @@ pub enum ValueError {
     /// A property has an invalid value.
     #[error("`{key}` is `{value}`, but must be {expected}")]
     BadPart {
-        /// The key.
         key: &'static str,
-        /// Its value.
         value: String,
         /// A description of the valid values.
         expected: String,
@@ -47,7 +45,6 @@ pub enum ValueError {
     /// The whole value is invalid.
     #[error("`{value}` is not {expected}")]
     Bad {
-        /// The value.
         value: String,
         /// A description of the valid values.
         expected: String,

@@ -4,6 +4,9 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::listing::listed;
 use crate::ids::Digest;
 use crate::pve::references::add_storage_node;
@@ -41,7 +44,7 @@ const GUEST_CONTENT: [(&str, &[&str]); 4] = [
 const OTHER_CONTENT: [&str; 5] = ["", "backup", "import", "none", "vztmpl"];
 
 /// Where a storage keeps its data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum StorageScope {
     /// On each node's own disks.
     Local,

@@ -3,11 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use crate::pve::ha::Standing;
 use crate::pve::schema::Unknown;
 
 /// The kinds of needs. If a report is too long, the last ones are left out first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub enum NeedKind {
     /// What the guest needs is not known. The name says why, or is empty if the report had no room.
     Unknown,
@@ -34,7 +39,6 @@ pub enum NeedKind {
 /// Something that limits the nodes on which a guest starts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Need {
-    /// Its kind.
     pub kind: NeedKind,
     /// The name of the lock, rule, storage, mapping, bridge or resource.
     pub name: String,
@@ -132,7 +136,6 @@ pub struct GuestReport {
 }
 
 impl GuestReport {
-    /// The most guests in a report.
     pub const MOST_GUESTS: usize = 4096;
     /// The most needs in a report, besides one of the kind `Unknown` for each node.
     pub const MOST_NEEDS: usize = 255;

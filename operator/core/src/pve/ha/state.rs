@@ -1,5 +1,6 @@
 //! The HA files of a host, and the states that follow from them.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::HostName;
@@ -25,7 +26,7 @@ pub struct HaFiles {
 }
 
 /// Why `disarm-ha` would not finish, as one host sees it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum DisarmObstacle {
     /// The LRM of this host does not run. The CRM waits for the LRM of every online node.
     LrmStopped,
@@ -67,7 +68,7 @@ impl DisarmObstacle {
 }
 
 /// The HA state of one host.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum HaState {
     /// No LRM has ever run on this host.
     Absent,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::paths::{Item, configured_guest};
@@ -33,7 +34,9 @@ pub struct Writing {
 }
 
 /// Why a lost write is not restored without asking.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub enum Conflict {
     /// The other side has changed the file too, or the lost change had deleted or moved it, or had
     /// changed more of a guest than its settings.
@@ -114,7 +117,6 @@ pub struct LossDetails {
 /// One file of a lost write, by the digests of its contents. `None` means that it does not exist.
 #[derive(Debug, Clone, Copy)]
 pub struct LostFile<'a> {
-    /// Its path.
     pub path: &'a str,
     /// When both sides last shared a database.
     pub base: Option<Digest>,

@@ -7,7 +7,6 @@ use ipnet::IpNet;
 use super::cause::Cause;
 use super::cure::{Cure, Field};
 use super::obstacle::Obstacle;
-use super::phrases::blames_ip_version;
 use super::step::{STEP, Step};
 use crate::conf::{Cipher, Hash, Transport};
 use crate::ids::{ConfigVersion, HostName, LinkNumber, NodeId, NodeName};
@@ -21,19 +20,13 @@ pub enum Refusal {
     EmptyPlan,
     /// The plan was made for an older or a newer spec.
     #[error("the plan is for generation {plan}, but the spec is at generation {spec}")]
-    WrongGeneration {
-        /// The plan's generation.
-        plan: i64,
-        /// The spec's generation.
-        spec: i64,
-    },
+    WrongGeneration { plan: i64, spec: i64 },
     /// No host has the corosync.conf that the plan starts from.
     #[error("no host has the corosync.conf that the plan starts from")]
     ParentUnknown,
     /// A corosync.conf cannot be parsed unambiguously.
     #[error("stage {stage}: cannot parse its corosync.conf: {why}")]
     TextNotUnderstood {
-        /// The stage.
         stage: usize,
         /// The parser's error.
         why: String,
@@ -41,23 +34,20 @@ pub enum Refusal {
     /// A planned corosync.conf has a lint error that the current file does not have.
     #[error("{}", self.with_cure())]
     ConfigInvalid {
-        /// The stage.
         stage: usize,
         /// The lint code.
         code: &'static str,
         /// The linter's message.
         message: String,
+        /// Whether `ip_version` excludes the IP family of a node address.
+        excludes_family: bool,
     },
     /// A digest does not match its corosync.conf.
     #[error("stage {stage}: the digest does not match its corosync.conf")]
-    WrongDigest {
-        /// The stage.
-        stage: usize,
-    },
+    WrongDigest { stage: usize },
     /// A declared version differs from `config_version` in the file.
     #[error("stage {stage} declares version {named}, but its corosync.conf has version {inside}")]
     WrongVersion {
-        /// The stage.
         stage: usize,
         /// The declared version.
         named: ConfigVersion,
@@ -67,41 +57,25 @@ pub enum Refusal {
     /// A corosync.conf belongs to another cluster.
     #[error("stage {stage}: its corosync.conf belongs to another cluster, `{name}`")]
     OtherCluster {
-        /// The stage.
         stage: usize,
         /// `cluster_name` in the file.
         name: String,
     },
     /// A `config_version` is not higher than all earlier ones.
     #[error("stage {stage}: config_version {version} is not above all used or reserved versions")]
-    VersionNotAbove {
-        /// The stage.
-        stage: usize,
-        /// The version.
-        version: ConfigVersion,
-    },
+    VersionNotAbove { stage: usize, version: ConfigVersion },
     /// A stage that writes nothing carries a configuration other than the current one.
     #[error("stage {stage} writes nothing, but its corosync.conf differs from the current one")]
-    OtherText {
-        /// The stage.
-        stage: usize,
-    },
+    OtherText { stage: usize },
     /// A stage could not be rolled back.
     #[error("stage {stage} has no rollback configuration")]
-    NoWayBack {
-        /// The stage.
-        stage: usize,
-    },
+    NoWayBack { stage: usize },
     /// A rollback would not restore the previous configuration.
     #[error("stage {stage}: its rollback configuration does not restore the previous one")]
-    WrongWayBack {
-        /// The stage.
-        stage: usize,
-    },
+    WrongWayBack { stage: usize },
     /// A host is not in the state that the plan starts from.
     #[error("{host} {why}")]
     ViewNotSound {
-        /// The host.
         host: HostName,
         /// What is wrong with it.
         why: &'static str,
@@ -109,35 +83,24 @@ pub enum Refusal {
     /// A host is in a state for which the planner has a cause.
     #[error("{host} {why}")]
     OfHost {
-        /// That cause.
         cause: Cause,
-        /// The host.
         host: HostName,
         /// What is wrong with it.
         why: &'static str,
     },
     /// A setting that the spec does not manage would be lost.
     #[error("stage {stage}: its corosync.conf would lose `{key}`, which the spec does not manage")]
-    KeyWouldBeLost {
-        /// The stage.
-        stage: usize,
-        /// The key.
-        key: String,
-    },
+    KeyWouldBeLost { stage: usize, key: String },
     /// A node's name is not its host's name.
     #[error("stage {stage}: no host in the spec has the host name `{name}`")]
     WrongName {
-        /// The stage.
         stage: usize,
         /// The node's name in the nodelist.
         name: String,
     },
     /// The hosts that confirm a stage are not the members.
     #[error("stage {stage}: its group of hosts does not match the current members")]
-    WrongGroup {
-        /// The stage.
-        stage: usize,
-    },
+    WrongGroup { stage: usize },
     /// A plan that forms a cluster of several nodes deviates from the safe procedure.
     #[error("it cannot form the cluster safely, because {why}")]
     FormationUnsafe {
@@ -156,40 +119,19 @@ pub enum Refusal {
     #[error(
         "stage {stage}: node {node} would be listed but not running, or running but not listed"
     )]
-    MembersMove {
-        /// The stage.
-        stage: usize,
-        /// The node.
-        node: NodeId,
-    },
+    MembersMove { stage: usize, node: NodeId },
     /// A host does not have its new address.
     #[error("stage {stage}: {host} does not have the address {address}")]
-    AddressNotOnHost {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-        /// The address.
-        address: String,
-    },
+    AddressNotOnHost { stage: usize, host: HostName, address: String },
     /// Two nodes would have the same address.
     #[error("stage {stage}: two nodes have the address {address}")]
-    AddressTwice {
-        /// The stage.
-        stage: usize,
-        /// The address.
-        address: String,
-    },
+    AddressTwice { stage: usize, address: String },
     /// Votes or members change while the `quorum` section has options other than `provider`.
     #[error("stage {stage} affects votes, but the `quorum` section has options besides `provider`")]
-    ArithmeticUnknown {
-        /// The stage.
-        stage: usize,
-    },
+    ArithmeticUnknown { stage: usize },
     /// The members would lose quorum at some point.
     #[error("stage {stage}: the members would have only {present} of {expected} votes")]
     NotQuorate {
-        /// The stage.
         stage: usize,
         /// The votes of the running nodes.
         present: u64,
@@ -198,42 +140,19 @@ pub enum Refusal {
     },
     /// Two partitions could both have a majority.
     #[error("stage {stage} changes more than one vote at once")]
-    VotesMoveTooFar {
-        /// The stage.
-        stage: usize,
-    },
+    VotesMoveTooFar { stage: usize },
     /// An address of an existing link would change.
     #[error("stage {stage} changes the address of node {node} on the existing link {link}")]
-    AddressMoves {
-        /// The stage.
-        stage: usize,
-        /// The node.
-        node: NodeId,
-        /// The link.
-        link: LinkNumber,
-    },
+    AddressMoves { stage: usize, node: NodeId, link: LinkNumber },
     /// The port of an existing link would change.
     #[error("stage {stage} changes the port of the existing link {link}")]
-    PortMoves {
-        /// The stage.
-        stage: usize,
-        /// The link.
-        link: LinkNumber,
-    },
+    PortMoves { stage: usize, link: LinkNumber },
     /// Two links of a node would share a socket.
     #[error("stage {stage}: link {link} of node {node} has the address and port of another link")]
-    SharedSocket {
-        /// The stage.
-        stage: usize,
-        /// The node.
-        node: NodeId,
-        /// The link.
-        link: LinkNumber,
-    },
+    SharedSocket { stage: usize, node: NodeId, link: LinkNumber },
     /// The cipher or hash would change to a value that is not in the spec.
     #[error("stage {stage} sets cipher {cipher} and hash {hash}, which the spec does not request")]
     CryptoMoves {
-        /// The stage.
         stage: usize,
         /// The cipher after the stage.
         cipher: Cipher,
@@ -243,7 +162,6 @@ pub enum Refusal {
     /// The token timeout would shrink, so that shorter stalls than before would evict nodes.
     #[error("stage {stage} shortens the token timeout from {from_millis} ms to {to_millis} ms")]
     TokenShrinks {
-        /// The stage.
         stage: usize,
         /// The timeout before the stage.
         from_millis: u32,
@@ -252,19 +170,14 @@ pub enum Refusal {
     },
     /// The ping times would still be derived from the old token timeout.
     #[error("stage {stage} changes the token timeout, but no later stage checks the ping times")]
-    PingsLate {
-        /// The stage.
-        stage: usize,
-    },
+    PingsLate { stage: usize },
     /// Links would go down between two pings.
     #[error(
         "stage {stage}: the ping interval of link {link} ({interval_millis} ms) must be shorter \
          than its ping timeout ({timeout_millis} ms)"
     )]
     PingsTooRare {
-        /// The stage.
         stage: usize,
-        /// The link.
         link: LinkNumber,
         /// The time between two pings.
         interval_millis: u32,
@@ -273,116 +186,56 @@ pub enum Refusal {
     },
     /// A pair of nodes would have no link that is known to work.
     #[error("stage {stage} leaves nodes {one} and {other} without a verified link")]
-    NoVerifiedLink {
-        /// The stage.
-        stage: usize,
-        /// A node.
-        one: NodeId,
-        /// The other node.
-        other: NodeId,
-    },
+    NoVerifiedLink { stage: usize, one: NodeId, other: NodeId },
     /// An action is not allowed for this host in this stage.
     #[error("stage {stage} gives {host} an action that is not allowed there")]
-    ActionMisplaced {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-    },
+    ActionMisplaced { stage: usize, host: HostName },
     /// Another machine could decrypt a secret.
     #[error("stage {stage}: the secret for {to} is not encrypted with that host's public key")]
     WrongRecipient {
-        /// The stage.
         stage: usize,
         /// The receiving host.
         to: HostName,
     },
     /// A member's authkey differs or is unknown, so a reload could evict it.
     #[error("the authkey of {host} differs from the other members' key, or was not reported")]
-    AuthkeysDiffer {
-        /// The host.
-        host: HostName,
-    },
+    AuthkeysDiffer { host: HostName },
     /// A member would be left with a different authkey.
     #[error("stage {stage} rotates the authkey, but {host} is left out or lacks the new key")]
-    ExchangeHalf {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-    },
+    ExchangeHalf { stage: usize, host: HostName },
     /// A node that is not leaving would be removed.
     #[error("stage {stage} removes node {node} from the nodelist, but that node is not leaving")]
-    DropsMember {
-        /// The stage.
-        stage: usize,
-        /// The node.
-        node: NodeId,
-    },
+    DropsMember { stage: usize, node: NodeId },
     /// The plan removes more than one node, or removes one and adds another.
     #[error("stage {stage} removes a second node, or one node joins while another leaves")]
-    SeveralMove {
-        /// The stage.
-        stage: usize,
-    },
+    SeveralMove { stage: usize },
     /// Something still refers to a host that leaves.
     #[error("stage {stage} removes {host}, but guests, jobs, rules or storages still refer to it")]
-    LeavesReferenced {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-    },
+    LeavesReferenced { stage: usize, host: HostName },
     /// A host that becomes standalone would share a storage without permission.
     #[error("{}", self.with_cure())]
-    StorageShared {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-        /// The storage.
-        storage: String,
-    },
+    StorageShared { stage: usize, host: HostName, storage: String },
     /// A member would not keep a record (tombstone) of a removed node.
     #[error("stage {stage}: the members' tombstones do not match the nodes that it removes")]
-    NotBuried {
-        /// The stage.
-        stage: usize,
-    },
+    NotBuried { stage: usize },
     /// The ID of a removed node would be reused.
     #[error("stage {stage} reuses node ID {node}, which belongs to a removed node")]
-    NodeIdBuried {
-        /// The stage.
-        stage: usize,
-        /// The node.
-        node: NodeId,
-    },
+    NodeIdBuried { stage: usize, node: NodeId },
     /// A machine that was declared dead is reachable.
     #[error("{host} was declared dead, but is still reachable")]
-    DeadIsSeen {
-        /// The host.
-        host: HostName,
-    },
+    DeadIsSeen { host: HostName },
     /// A stage needs all members, but one was declared away (temporarily off).
     #[error(
         "stage {stage} needs all members, but {host} is away; until it returns, only links, \
          timing, logging and datacenter.cfg can change"
     )]
-    AwayIsNeeded {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-    },
+    AwayIsNeeded { stage: usize, host: HostName },
     /// A rescue link would be added to a healthy cluster.
     #[error("a rescue link is not needed: no host reports a fault on one of the links")]
     RescueNotNeeded,
     /// The file of a rescue link has other changes too.
     #[error("stage {stage} adds a rescue link, but changes more than links")]
-    RescueChangesMore {
-        /// The stage.
-        stage: usize,
-    },
+    RescueChangesMore { stage: usize },
     /// A recovery would run although the survivors are quorate, or could be.
     #[error("quorum recovery is not needed: {host} is quorate, or the survivors have enough votes")]
     RecoveryNotNeeded {
@@ -394,47 +247,23 @@ pub enum Refusal {
         "quorum recovery is unsafe: the witness {host} could restore quorum, or is unreachable \
          and was not declared off"
     )]
-    WitnessMayVote {
-        /// The witness.
-        host: HostName,
-    },
+    WitnessMayVote { host: HostName },
     /// A recovery would affect the wrong nodes, leave out a survivor, or keep a dead node listed.
     #[error("stage {stage} takes votes from nodes that are not dead, or leaves a dead node listed")]
-    RecoveryNotWhole {
-        /// The stage.
-        stage: usize,
-    },
+    RecoveryNotWhole { stage: usize },
     /// A joining host would not get the cluster's records of removed nodes (tombstones).
     #[error("stage {stage}: the tombstones given to the joiner {host} differ from the members'")]
-    TombstonesNotHandedOn {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-    },
+    TombstonesNotHandedOn { stage: usize, host: HostName },
     /// The files of a node that has not left would be archived.
     #[error("stage {stage} archives the cluster's files for {node}, which has not left")]
-    SweepsMember {
-        /// The stage.
-        stage: usize,
-        /// The node.
-        node: NodeName,
-    },
+    SweepsMember { stage: usize, node: NodeName },
     /// A node would be removed from storages or rules without the spec's permission, or although it
     /// is not leaving.
     #[error("stage {stage} removes references to {node} that may not be removed")]
-    CleansTooMuch {
-        /// The stage.
-        stage: usize,
-        /// The node.
-        node: NodeName,
-    },
+    CleansTooMuch { stage: usize, node: NodeName },
     /// The spec does not request a new authkey.
     #[error("stage {stage} rotates the authkey, which the spec does not request")]
-    ExchangeUnwanted {
-        /// The stage.
-        stage: usize,
-    },
+    ExchangeUnwanted { stage: usize },
     /// A host would be reset if the change cost it quorum for a minute.
     #[error("{}", self.with_cure())]
     HaActive {
@@ -452,7 +281,6 @@ pub enum Refusal {
     /// The failure of one node would get the others reset.
     #[error("{}", self.with_cure())]
     TokenOutlastsWatchdog {
-        /// The stage.
         stage: usize,
         /// A host that uses high availability.
         host: HostName,
@@ -462,7 +290,6 @@ pub enum Refusal {
     /// The watchdog would expire before a failed reload is rolled back.
     #[error("{}", self.with_cure())]
     RollbackOutlastsWatchdog {
-        /// The stage.
         stage: usize,
         /// A host whose watchdog is open.
         host: HostName,
@@ -471,23 +298,16 @@ pub enum Refusal {
     },
     /// High availability would be disarmed and re-armed although no watchdog is open.
     #[error("stage {stage} disarms high availability, which is not active on any host")]
-    DisarmNotNeeded {
-        /// The stage.
-        stage: usize,
-    },
+    DisarmNotNeeded { stage: usize },
     /// Not every member would know that high availability is disarmed.
     #[error("stage {stage} disarms or arms high availability on only some of the members")]
-    DisarmHalf {
-        /// The stage.
-        stage: usize,
-    },
+    DisarmHalf { stage: usize },
     /// High availability would stay disarmed.
     #[error("the plan disarms high availability but does not re-arm it")]
     StaysDisarmed,
     /// A stage lacks a check (probe) that its change took effect.
     #[error("stage {stage} has no probe for `{what}`")]
     Unproven {
-        /// The stage.
         stage: usize,
         /// The cmap key, link or membership that is not checked.
         what: String,
@@ -496,112 +316,58 @@ pub enum Refusal {
     #[error(
         "stage {stage} changes a setting that needs a restart, but node {node} is not restarted"
     )]
-    RestartMissing {
-        /// The stage.
-        stage: usize,
-        /// The node.
-        node: NodeId,
-    },
+    RestartMissing { stage: usize, node: NodeId },
     /// A member would keep the old value of a key that needs a full restart, or be isolated by it.
     #[error("stage {stage} changes a setting that needs a full restart, but only reloads")]
-    StopMissing {
-        /// The stage.
-        stage: usize,
-    },
+    StopMissing { stage: usize },
     /// All members would stop for a change that does not require it.
     #[error("stage {stage} stops corosync on all members for a change that does not require it")]
-    OutageNotNeeded {
-        /// The stage.
-        stage: usize,
-    },
+    OutageNotNeeded { stage: usize },
     /// A cluster on udp or udpu would get a change other than a new transport.
     #[error("stage {stage} changes a cluster on udp or udpu; move it to knet first")]
-    OldTransport {
-        /// The stage.
-        stage: usize,
-    },
+    OldTransport { stage: usize },
     /// The transport would change to one that is not in the spec.
     #[error("stage {stage} changes the transport to {to}, which the spec does not request")]
-    TransportUnwanted {
-        /// The stage.
-        stage: usize,
-        /// The transport.
-        to: Transport,
-    },
+    TransportUnwanted { stage: usize, to: Transport },
     /// The members would derive different datacenter.cfg files, or the edit could not be rolled
     /// back.
     #[error(
         "stage {stage} must make the same datacenter.cfg edit on all members, and nothing else"
     )]
-    DatacenterHalf {
-        /// The stage.
-        stage: usize,
-    },
+    DatacenterHalf { stage: usize },
     /// A recent manual edit of datacenter.cfg would be lost.
     #[error("stage {stage}: datacenter.cfg on {host} is not the file that the plan starts from")]
-    DatacenterReplaced {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-    },
+    DatacenterReplaced { stage: usize, host: HostName },
     /// A migration or replication setting would differ from the spec.
     #[error("stage {stage} sets `{key}` in datacenter.cfg to a value that is not in the spec")]
-    DatacenterUnwanted {
-        /// The stage.
-        stage: usize,
-        /// The key.
-        key: &'static str,
-    },
+    DatacenterUnwanted { stage: usize, key: &'static str },
     /// No guest could be migrated to or from a node.
     #[error(
         "stage {stage}: {host} needs exactly one unique address in the `{key}` network {network}"
     )]
     TransferAddress {
-        /// The stage.
         stage: usize,
-        /// The host.
         host: HostName,
         /// The key in datacenter.cfg.
         key: &'static str,
-        /// The network.
         network: IpNet,
     },
     /// The QDevice would change while corosync-qdevice runs, so two partitions could both be
     /// quorate.
     #[error("stage {stage} changes the QDevice while corosync-qdevice may be voting on {host}")]
-    DeviceCasts {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-    },
+    DeviceCasts { stage: usize, host: HostName },
     /// The QDevice's votes would be expected but never provided.
     #[error("stage {stage}: corosync-qdevice cannot start with these QDevice settings")]
-    DeviceWrong {
-        /// The stage.
-        stage: usize,
-    },
+    DeviceWrong { stage: usize },
     /// A QDevice that is not in the spec would decide the next split.
     #[error("stage {stage} configures a QDevice that the spec does not request")]
-    DeviceUnwanted {
-        /// The stage.
-        stage: usize,
-    },
+    DeviceUnwanted { stage: usize },
     /// A host would have no certificate, or one for the wrong witness or cluster.
     #[error("stage {stage}: {host} would have no QDevice certificate for this witness and cluster")]
-    CertificateForeign {
-        /// The stage.
-        stage: usize,
-        /// The host.
-        host: HostName,
-    },
+    CertificateForeign { stage: usize, host: HostName },
     /// A stage declares a lower risk than it has.
     #[error("stage {stage} declares a lower risk than it has")]
-    RiskHidden {
-        /// The stage.
-        stage: usize,
-    },
+    RiskHidden { stage: usize },
 }
 
 impl Refusal {
@@ -622,11 +388,11 @@ impl Refusal {
     /// are a bug of the planner or end by themselves.
     pub(crate) fn template(&self) -> (String, Option<Cure>) {
         let (template, cure) = match self {
-            Self::ConfigInvalid { stage, code, message } => {
+            Self::ConfigInvalid { stage, code, message, excludes_family } => {
                 let error = format!(
                     "stage {stage}: its corosync.conf has the lint error {code}: {message}"
                 );
-                if !blames_ip_version(message) {
+                if !excludes_family {
                     return (error, None);
                 }
                 let cure = Field::of_cluster("totem.ipVersion").set("IPv4-6");

@@ -63,9 +63,9 @@ fn change(released: u32) -> OpenChange {
 }
 
 fn applied(stage: u32, result: StageResult) -> AppliedStage {
-    let message = "link 1 did not connect".to_owned();
+    let message = "n1: link 1 did not connect".to_owned();
     let digest = Digest::of(b"plan");
-    AppliedStage { change: ChangeNumber(9), digest, stage, result, message }
+    AppliedStage { change: ChangeNumber(9), digest, stage, result, message, unusable_path: false }
 }
 
 pub fn view(version: u64, applied: Option<AppliedStage>) -> HostView {

@@ -9,5 +9,5 @@ mod standing;
 #[cfg(test)]
 mod tests;
 
-pub use request::{Answer, Maintenance, Permission, PermissionState};
+pub use request::{Answer, Maintenance, MaintenanceState, Permission};
 pub use standing::{Member, Standing, Votes};

@@ -2,8 +2,10 @@
 
 use super::harm::Reboot;
 use super::outlook::{Outlook, Unmovable};
-use super::request::PermissionState::{Checking, Evacuating, Granted, Overdue, Refused, Returning};
-use super::request::{Answer, Maintenance, Permission, PermissionState};
+use super::request::MaintenanceState::{
+    Checking, Evacuating, Granted, Overdue, Refused, Returning,
+};
+use super::request::{Answer, Maintenance, MaintenanceState, Permission};
 use super::standing::Standing;
 use crate::pve::ha::DisarmObstacle;
 use crate::situation::observed::ObservedCluster;
@@ -52,13 +54,13 @@ impl Judge<'_> {
         Some(self.enter(request, state, message))
     }
 
-    fn enter(&self, before: Permission, state: PermissionState, message: String) -> Permission {
+    fn enter(&self, before: Permission, state: MaintenanceState, message: String) -> Permission {
         let since_secs = if before.state == state { before.since_secs } else { self.now_secs };
         Permission { state, message, since_secs, ..before }
     }
 
     /// The next state of a permission that was given. `None` if it was not, or if its node is back.
-    fn continued(&self, held: &Permission) -> Option<(PermissionState, String)> {
+    fn continued(&self, held: &Permission) -> Option<(MaintenanceState, String)> {
         let is_requested = self.maintenance.requested.as_ref() == Some(&held.node);
         match held.state {
             Refused | Checking => None,
@@ -96,7 +98,7 @@ impl Judge<'_> {
         objection.map(|it| it.to_string()).or_else(of_ceph)
     }
 
-    fn judge(&self, request: &Permission, answer: Option<&Answer>) -> (PermissionState, String) {
+    fn judge(&self, request: &Permission, answer: Option<&Answer>) -> (MaintenanceState, String) {
         let is_evacuating = request.state == Evacuating;
         let (stays, waits) =
             if is_evacuating { (Evacuating, Evacuating) } else { (Refused, Checking) };

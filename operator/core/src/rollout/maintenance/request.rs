@@ -1,5 +1,8 @@
 //! The request for a maintenance, and the state of its permission.
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::comeback::{Comeback, RunningBefore};
 
 /// What the API objects say about the maintenance of a node.
@@ -22,10 +25,9 @@ pub struct Maintenance {
 /// The permission for one node to go down, as the status stores it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Permission {
-    /// The node.
     pub node: String,
     /// How far it has come.
-    pub state: PermissionState,
+    pub state: MaintenanceState,
     /// What the operator waits for. May be empty.
     pub message: String,
     /// Whether the node is put into the maintenance mode of HA.
@@ -35,8 +37,8 @@ pub struct Permission {
 }
 
 /// The state of a permission.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PermissionState {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum MaintenanceState {
     /// The node must stay up for now.
     Refused,
     /// Its agent has not answered yet.
@@ -60,7 +62,7 @@ pub enum Answer {
     NotDone(String),
 }
 
-impl PermissionState {
+impl MaintenanceState {
     const fn is_given(self) -> bool {
         !matches!(self, Self::Refused | Self::Checking)
     }
@@ -81,9 +83,9 @@ impl Maintenance {
     /// that exists already keeps a request from being granted, so that change must go on.
     pub(crate) fn holding_node(&self, has_open_change: bool) -> Option<&str> {
         let may_be_down = self.permission.as_ref().filter(|permission| match permission.state {
-            PermissionState::Evacuating | PermissionState::Granted => true,
-            PermissionState::Returning => self.answer != Some(Answer::Done),
-            PermissionState::Refused | PermissionState::Checking | PermissionState::Overdue => {
+            MaintenanceState::Evacuating | MaintenanceState::Granted => true,
+            MaintenanceState::Returning => self.answer != Some(Answer::Done),
+            MaintenanceState::Refused | MaintenanceState::Checking | MaintenanceState::Overdue => {
                 false
             }
         });

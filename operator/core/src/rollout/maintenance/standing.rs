@@ -19,9 +19,7 @@ pub struct Standing {
 /// A node in the nodelist.
 #[derive(Debug, Clone, Default)]
 pub struct Member {
-    /// Its name.
     pub name: String,
-    /// Its votes.
     pub votes: i64,
     /// It is in the quorate membership.
     pub is_online: bool,

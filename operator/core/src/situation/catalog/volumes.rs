@@ -1,7 +1,7 @@
 //! What the volumes of a node's guests need from the other side of a join.
 //!
 //! A catalog records only what it knows to be harmless: an unused content type, or a template's
-//! volume. The catalog of an older agent has neither, and so allows nothing more.
+//! volume.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -29,7 +29,6 @@ pub struct GuestTable {
 /// One row of the table.
 #[derive(Debug, Clone, Copy)]
 pub struct Guest<'a> {
-    /// Its ID.
     pub id: u32,
     /// The node that has its configuration.
     pub node: &'a str,
@@ -42,7 +41,6 @@ pub struct Guest<'a> {
 pub struct Hindrance<'a> {
     /// The need that the node does not meet.
     pub need: &'a Need,
-    /// That node.
     pub node: &'a str,
     /// False if the table does not know whether the node meets it.
     pub is_certain: bool,

@@ -10,7 +10,7 @@ use std::net::IpAddr;
 
 pub use feature::Feature;
 pub use name_resolution::{StrayName, stray_names};
-pub use sshd::root_login_refusal;
+pub use sshd::{RootLoginRefusal, root_login_refusal};
 
 use crate::change::PROTOCOL_LEVEL;
 
@@ -18,7 +18,6 @@ use crate::change::PROTOCOL_LEVEL;
 /// A missing value never blocks a join.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fitness {
-    /// Version of the agent.
     pub agent_version: Option<String>,
     /// The agent's [`PROTOCOL_LEVEL`].
     pub protocol_level: u32,

@@ -8,7 +8,6 @@ use std::net::IpAddr;
 /// A node name that two machines resolve to different addresses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StrayName {
-    /// The name.
     pub name: String,
     /// The addresses that the reporting machine resolves it to.
     pub here: BTreeSet<IpAddr>,

@@ -1,9 +1,18 @@
 //! Whether sshd lets root log in with a key, as the nodes of a cluster do for migrations,
 //! replication and consoles.
 
-/// Checks the output of `sshd -T`. If a setting keeps root out, returns a message that names the
-/// setting and the fix.
-pub fn root_login_refusal(effective_config: &str) -> Option<String> {
+/// A setting of sshd that keeps root out.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{cause}: {fix}")]
+pub struct RootLoginRefusal {
+    /// The setting and its effect.
+    pub cause: String,
+    /// How to correct the setting.
+    pub fix: String,
+}
+
+/// Checks the output of `sshd -T`.
+pub fn root_login_refusal(effective_config: &str) -> Option<RootLoginRefusal> {
     let values = |key: &str| {
         let settings = effective_config.lines().filter_map(|line| line.split_once(' '));
         let matching = settings.filter(|(name, _)| *name == key);
@@ -31,11 +40,15 @@ pub fn root_login_refusal(effective_config: &str) -> Option<String> {
     ];
     let (_, key, fix) = checks.into_iter().find(|(refuses, ..)| *refuses)?;
     let value = values(&key.to_lowercase()).join(" ");
-    Some(format!(
-        "sshd refuses root's key because of `{key} {value}`, so migrations from other nodes \
-         cannot log in: {fix} in /etc/ssh/sshd_config or /etc/ssh/sshd_config.d, then run \
-         `systemctl reload ssh`"
-    ))
+    Some(RootLoginRefusal {
+        cause: format!(
+            "sshd refuses root's key because of `{key} {value}`, so migrations from other nodes \
+             cannot log in"
+        ),
+        fix: format!(
+            "{fix} in /etc/ssh/sshd_config or /etc/ssh/sshd_config.d, then run `systemctl reload ssh`"
+        ),
+    })
 }
 
 /// Wildcards and host parts are assumed to match, so that a working host is never refused.
@@ -63,7 +76,7 @@ mod tests {
             (format!("{DEBIAN}denygroups root\n"), "`DenyGroups root`"),
             (format!("{DEBIAN}allowusers admin\nallowusers ops@*\n"), "`AllowUsers admin ops@*`"),
         ] {
-            let message = root_login_refusal(&config).unwrap_or_default();
+            let message = root_login_refusal(&config).unwrap().to_string();
             assert!(message.contains(named), "{named}: {message}");
         }
     }

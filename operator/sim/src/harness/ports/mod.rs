@@ -35,6 +35,7 @@ use pvecm_core::node::boot_check::Held;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::root_keys::RootKey;
 use pvecm_core::protocol::Attempt;
+use pvecm_core::situation::join_requirements::RootLoginRefusal;
 use tokio::sync::oneshot;
 
 use self::failure::failure;
@@ -352,7 +353,7 @@ impl SystemInfo for Port {
     fn lacks_ssh(&self) -> bool {
         false
     }
-    fn root_login_refusal(&self) -> Option<String> {
+    fn root_login_refusal(&self) -> Option<RootLoginRefusal> {
         None
     }
     /// The interface always has a carrier, because simulated network faults happen beyond the

@@ -99,7 +99,7 @@ fn only_a_node_that_was_removed_as_dead_discards_outdated_guests() {
     let absent = |kind| json!({"absence": {"kind": kind, "because": "off"}});
     for (spec, removed_as_dead, is_replaced) in [
         (json!({}), true, true),
-        (absent("Dead"), false, true),
+        (absent("Dead"), false, false),
         (absent("Away"), false, false),
         (json!({}), false, false),
     ] {

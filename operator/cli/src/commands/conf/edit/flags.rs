@@ -110,7 +110,6 @@ struct Flags {
     remove_node: Vec<NodeName>,
 }
 
-/// A value of a flag.
 enum FlagValue {
     Step(Step),
     Network(IpNet),

@@ -69,7 +69,7 @@ impl Outputs {
 
 /// Lets the agent of a host report a problem. The operator lists a finding with any code.
 fn report(server: &Shared, host: &str, code: Code) {
-    let severity = pvecm_crds::problem::Severity::from(code.severity());
+    let severity = code.severity();
     let mut finding =
         json!({"code": code.name(), "severity": severity, "node": host, "headline": "It fails"});
     if code.is_trial() {
@@ -114,7 +114,7 @@ async fn every_problem_code_has_the_same_severity_in_every_output() {
         };
         let status = outputs.expect(code.name(), &server, expected).await.status.unwrap();
         let listed = status.problems.iter().find(|problem| problem.code == code.name());
-        assert_eq!(listed.map(|it| it.severity), Some(code.severity().into()), "{code:?}");
+        assert_eq!(listed.map(|it| it.severity), Some(code.severity()), "{code:?}");
         assert_eq!(condition(&status, "Ready").0, "True", "only {code:?} may decide the verdicts");
         if code.severity() != Severity::Risk {
             assert_eq!(condition(&status, "Healthy").1, code.name());

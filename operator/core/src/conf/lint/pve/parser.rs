@@ -40,7 +40,6 @@ pub(super) struct Entry<'a> {
     pub(super) value: Word<'a>,
 }
 
-/// A section.
 #[derive(Debug)]
 struct Section<'a> {
     name: Word<'a>,

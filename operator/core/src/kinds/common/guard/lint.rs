@@ -1,7 +1,10 @@
 //! The guard that lints every planned corosync.conf.
 
+use std::net::IpAddr;
+
 use super::input::{GuardInput, ParsedConfig, Step};
 use crate::conf::lint::{Effect, Finding, Reader, lint};
+use crate::conf::{Config, IpVersion};
 use crate::reason::refusal::Refusal;
 
 /// Prevents a corosync.conf with which no node can start. pmxcfs copies a file to every node even
@@ -20,11 +23,22 @@ pub(crate) fn check_no_new_lint_errors(case: &GuardInput<'_>) -> Result<(), Refu
                     stage: step.number,
                     code: code.name,
                     message,
+                    excludes_family: excludes_family(&step.config.config),
                 });
             }
         }
     }
     Ok(())
+}
+
+fn excludes_family(config: &Config) -> bool {
+    let addresses = config.nodes.iter().flat_map(|node| node.addresses.values());
+    addresses.filter_map(|address| address.parse().ok()).any(|address| {
+        matches!(
+            (config.ip_version(), address),
+            (IpVersion::Ipv4, IpAddr::V6(_)) | (IpVersion::Ipv6, IpAddr::V4(_))
+        )
+    })
 }
 
 fn errors(parsed: &ParsedConfig) -> impl Iterator<Item = Finding> + use<> {

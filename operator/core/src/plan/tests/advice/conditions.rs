@@ -6,7 +6,7 @@ use super::case::{converge, is_dropped, open_change, state};
 use super::members::adding_link;
 use crate::change::{PlanIdentity, StageResult};
 use crate::conf::LinkMode;
-use crate::net::link_quality::UNFIT;
+use crate::ids::Digest;
 use crate::plan::projection;
 use crate::plan::tests::drift::{edit_disk, managed};
 use crate::plan::tests::goldens::proven;
@@ -65,8 +65,14 @@ fn between_stages() -> (World, OpenChange) {
         let digest = change.digest;
         let result = StageResult::Confirmed;
         let message = String::new();
-        view.applied =
-            Some(AppliedStage { change: change.number, digest, stage: 1, result, message });
+        view.applied = Some(AppliedStage {
+            change: change.number,
+            digest,
+            stage: 1,
+            result,
+            message,
+            unusable_path: false,
+        });
     }
     (world, change)
 }
@@ -102,7 +108,7 @@ fn a_stage_that_waits_starts_without_its_cause_or_ends_with_its_change() {
 fn a_change_is_retried_after_its_deletion_or_an_edit_of_the_spec() {
     for (expected, outcome, message, times) in [
         (Reason::RolledBack, Outcome::RolledBack, "no answer", 3),
-        (Reason::RolledBack, Outcome::RolledBack, UNFIT, 1),
+        (Reason::RolledBack, Outcome::RolledBack, "lossy", 1),
         (Reason::Failed, Outcome::Failed, "another file", 1),
     ] {
         let ended = ChangeRecord {
@@ -120,6 +126,14 @@ fn a_change_is_retried_after_its_deletion_or_an_edit_of_the_spec() {
         let retries =
             |state: ManagedCluster| matches!(state.decide().effect, Some(Effect::Create(_)));
         let mut world = adding_link();
+        world.host(2).applied = Some(AppliedStage {
+            change: ended.number,
+            digest: Digest::of(b"plan"),
+            stage: 1,
+            result: StageResult::Refused,
+            message: String::new(),
+            unusable_path: message == "lossy",
+        });
         assert_eq!(reason(&after(&world, times)), expected);
         assert!(!retries(after(&world, times)), "{message}");
         assert!(retries(after(&world, times - 1)), "{message}");

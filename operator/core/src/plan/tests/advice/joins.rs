@@ -81,10 +81,12 @@ fn requirements() -> Vec<Case> {
         blocked(Cause::SshMissing, growing(), |w| w.host(3).fitness.lacks_ssh = true)
             .fix("Start the SSH server", |w| w.host(3).fitness.lacks_ssh = false),
         blocked(Cause::RootLoginRefused, growing(), |w| {
-            w.host(3).fitness.root_login_refusal = root_login_refusal("permitrootlogin no\n");
+            w.host(3).fitness.root_login_refusal =
+                root_login_refusal("permitrootlogin no\n").map(|it| it.to_string());
         })
         .fix("`PermitRootLogin prohibit-password` is enough", |w| {
-            let refusal = root_login_refusal("permitrootlogin prohibit-password\n");
+            let refusal =
+                root_login_refusal("permitrootlogin prohibit-password\n").map(|it| it.to_string());
             w.host(3).fitness.root_login_refusal = refusal;
         }),
         blocked(Cause::ClocksDiffer, growing(), |w| {

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
 use super::adjustment::adjust;
 use super::identity::Sight;
 use super::left::Left;
@@ -17,8 +20,8 @@ const MOST_NAMES: usize = 16;
 const LONGEST_NAME: usize = 32;
 
 /// What has happened to a guest's configuration.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum EventKind {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum GuestChangeKind {
     Created,
     Changed,
     Moved,
@@ -40,7 +43,7 @@ pub struct Event {
     /// Seconds since 1970.
     pub time_secs: i64,
     /// What has happened.
-    pub kind: EventKind,
+    pub kind: GuestChangeKind,
     /// The names of the changed settings.
     pub settings: Vec<String>,
     /// Versions before it may be missing, so none is offered.
@@ -79,15 +82,15 @@ pub fn events<'a>(timeline: &'a Timeline, host: &'a str) -> impl Iterator<Item =
 fn event(timeline: &Timeline, host: &str, step: &Step, earlier: Option<&Step>) -> Option<Event> {
     let old = earlier.and_then(|earlier| earlier.file.as_ref());
     let (kind, file, settings) = match (old, &step.file) {
-        (Some(old), None) => (EventKind::Deleted, old, Vec::new()),
+        (Some(old), None) => (GuestChangeKind::Deleted, old, Vec::new()),
         (None, Some(new)) if versions_of(timeline, new).any(|version| version < new.version) => {
-            (EventKind::Restored, new, Vec::new())
+            (GuestChangeKind::Restored, new, Vec::new())
         }
-        (None, Some(new)) => (EventKind::Created, new, Vec::new()),
+        (None, Some(new)) => (GuestChangeKind::Created, new, Vec::new()),
         (Some(old), Some(new)) if step.is_edit_of(earlier?) => {
-            (EventKind::Changed, new, changed_settings(timeline, old, new))
+            (GuestChangeKind::Changed, new, changed_settings(timeline, old, new))
         }
-        (Some(old), Some(new)) if old.path != new.path => (EventKind::Moved, new, Vec::new()),
+        (Some(old), Some(new)) if old.path != new.path => (GuestChangeKind::Moved, new, Vec::new()),
         (Some(_), Some(_)) | (None, None) => return None,
     };
     let follows_gap = step.sight == Sight::AfterGap;
@@ -133,11 +136,13 @@ fn bounded(mut names: Vec<String>) -> Vec<String> {
 }
 
 /// Whether an event can still be taken back. A missing guest returns only by its last deletion.
-fn is_open(timeline: &Timeline, kind: EventKind, old: &GuestFile) -> bool {
+fn is_open(timeline: &Timeline, kind: GuestChangeKind, old: &GuestFile) -> bool {
     match kind {
-        EventKind::Created | EventKind::Restored | EventKind::Moved => false,
-        EventKind::Changed => timeline.present().is_some_and(|now| !now.has_content_of(old)),
-        EventKind::Deleted => versions_of(timeline, old).all(|version| version <= old.version),
+        GuestChangeKind::Created | GuestChangeKind::Restored | GuestChangeKind::Moved => false,
+        GuestChangeKind::Changed => timeline.present().is_some_and(|now| !now.has_content_of(old)),
+        GuestChangeKind::Deleted => {
+            versions_of(timeline, old).all(|version| version <= old.version)
+        }
     }
 }
 

@@ -27,7 +27,6 @@ impl From<Refusal> for ImportRefusal {
 /// A guest of a joining host, and what the cluster has under its ID.
 #[derive(Debug, Clone, Copy)]
 pub struct Arrival<'a> {
-    /// Its ID.
     pub id: u32,
     /// Its files. A member does not know them.
     pub staged: &'a GuestContents,

@@ -24,7 +24,7 @@ mod tests;
 mod timeline;
 
 pub use adjustment::{Adjustment, Change, adjust};
-pub use events::{Event, EventKind, Offer, events};
+pub use events::{Event, GuestChangeKind, Offer, events};
 pub use identity::Sight;
 pub(crate) use identity::is_same_guest;
 pub use import::{Arrival, ImportRefusal};
