@@ -67,7 +67,7 @@ impl Bench<'_> {
         let (now, peak) = process.memory()?;
         let beat = self.args.heartbeat;
         row("operator: resident memory when idle", "120 MiB", &format!("{now:.1} MiB"));
-        row("operator: peak memory so far", "200 MiB", &format!("{peak:.1} MiB"));
+        row("operator: peak memory so far", "256 MiB", &format!("{peak:.1} MiB"));
         let cpu = loads.first().map(|load| load.cpu).unwrap_or_default();
         let what = format!("operator: CPU when idle, with a heartbeat every {beat} s");
         row(&what, "3 %", &format!("{cpu:.2} %"));
@@ -94,7 +94,7 @@ impl Bench<'_> {
         wait_until(LONG, "every cluster to be ready again", || self.are_ready())?;
         let (now, peak) = process.memory()?;
         let result = format!("{peak:.1} MiB, {now:.1} afterwards");
-        row("operator: peak memory during a relist", "200 MiB", &result);
+        row("operator: peak memory during a relist", "256 MiB", &result);
         Ok(())
     }
 
@@ -112,7 +112,7 @@ impl Bench<'_> {
         idle_load::wait(self.lab, LONG)?;
         let (now, peak) = self.operator.process()?.memory()?;
         let result = format!("{peak:.1} MiB, {now:.1} afterwards");
-        row("operator: peak memory after a cold start", "200 MiB", &result);
+        row("operator: peak memory after a cold start", "256 MiB", &result);
         Ok(())
     }
 

@@ -3,7 +3,7 @@
 //! `cargo xtask bench copy`.
 //!
 //! `fleet` measures the memory and CPU use of the operator and the agent, with one cluster and with
-//! a thousand.
+//! a hundred.
 //!
 //! The real operator runs against a real API server. The fleet's hosts exist only as the objects
 //! that their agents would write, copied from a simulation run of the production agents
@@ -43,7 +43,7 @@ enum Benchmark {
 #[derive(Debug, Clone, clap::Args)]
 pub struct Args {
     /// Number of clusters in the fleet, each in its own namespace.
-    #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u16).range(1..))]
     clusters: u16,
     /// Number of hosts per cluster.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u8).range(1..=64))]

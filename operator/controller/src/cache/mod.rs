@@ -4,13 +4,10 @@
 //! irreversible write. A trigger fires only after the cache has the new object, so a reconcile
 //! never sees an older one. No write happens before all initial lists are complete.
 
-mod compressed;
-mod decoding;
-mod list_splitter;
-mod list_watch;
-mod prune;
+mod intake;
 mod store;
 mod watches;
 
-pub use store::{Follower, Intake, Listener, Notifiers, Stores, intakes};
+pub use intake::{Follower, Intake, Listener, Notifiers, intakes};
+pub use store::Stores;
 pub use watches::{Source, watch_all};

@@ -205,17 +205,17 @@ async fn feed(shared: Shared, mut intakes: Vec<Intake>) {
 }
 
 fn list(shared: &Shared, intake: &mut Intake, changed: Vec<(Kind, String)>) {
-    intake.clusters.take(Event::Init);
-    intake.hosts.take(Event::Init);
-    intake.changes.take(Event::Init);
+    intake.clusters.take(&Event::Init);
+    intake.hosts.take(&Event::Init);
+    intake.changes.take(&Event::Init);
     for (kind, name) in changed {
         match shared.with(|world| world.api.typed(kind, &name)) {
             Some(Typed::Cluster(cluster)) => {
-                intake.clusters.take(Event::InitApply((*cluster).clone()));
+                intake.clusters.take(&Event::InitApply((*cluster).clone()));
             }
-            Some(Typed::Host(host)) => intake.hosts.take(Event::InitApply((*host).clone())),
+            Some(Typed::Host(host)) => intake.hosts.take(&Event::InitApply((*host).clone())),
             Some(Typed::Change(change)) => {
-                intake.changes.take(Event::InitApply((*change).clone()));
+                intake.changes.take(&Event::InitApply((*change).clone()));
             }
             Some(Typed::None) => {
                 if let Some(lease) = lease(shared, &name) {
@@ -225,16 +225,16 @@ fn list(shared: &Shared, intake: &mut Intake, changed: Vec<(Kind, String)>) {
             None => {}
         }
     }
-    intake.clusters.take(Event::InitDone);
-    intake.hosts.take(Event::InitDone);
-    intake.changes.take(Event::InitDone);
+    intake.clusters.take(&Event::InitDone);
+    intake.hosts.take(&Event::InitDone);
+    intake.changes.take(&Event::InitDone);
 }
 
 fn pass_on(shared: &Shared, intake: &mut Intake, kind: Kind, name: &str) {
     match shared.with(|world| world.api.typed(kind, name)) {
-        Some(Typed::Cluster(cluster)) => intake.clusters.take(Event::Apply((*cluster).clone())),
-        Some(Typed::Host(host)) => intake.hosts.take(Event::Apply((*host).clone())),
-        Some(Typed::Change(change)) => intake.changes.take(Event::Apply((*change).clone())),
+        Some(Typed::Cluster(cluster)) => intake.clusters.take(&Event::Apply((*cluster).clone())),
+        Some(Typed::Host(host)) => intake.hosts.take(&Event::Apply((*host).clone())),
+        Some(Typed::Change(change)) => intake.changes.take(&Event::Apply((*change).clone())),
         Some(Typed::None) => {
             if let Some(lease) = lease(shared, name) {
                 intake.beats.take(&Event::Apply(lease));
@@ -242,12 +242,12 @@ fn pass_on(shared: &Shared, intake: &mut Intake, kind: Kind, name: &str) {
         }
         None if kind == Kind::Change => {
             if let Some(change) = shared.with(|world| world.api.last_deleted(name)) {
-                intake.changes.take(Event::Delete(change));
+                intake.changes.take(&Event::Delete(change));
             }
         }
         None => {
             if let Some(cluster) = shared.with(|world| world.api.last_deleted(name)) {
-                intake.clusters.take(Event::Delete(cluster));
+                intake.clusters.take(&Event::Delete(cluster));
             }
         }
     }

@@ -37,7 +37,7 @@ const AGENT_REUNITE: &str = "operator/agent/src/kinds/reunite.rs";
 const CONTROLLER_APPLY: &str = "operator/controller/src/cluster_controller/apply.rs";
 const CONTROLLER_HOST_CONTROLLER: &str = "operator/controller/src/host_controller.rs";
 const CONTROLLER_LEADER: &str = "operator/controller/src/leader.rs";
-const CONTROLLER_STORE: &str = "operator/controller/src/cache/store.rs";
+const CONTROLLER_INTAKE: &str = "operator/controller/src/cache/intake.rs";
 const CRDS_ABSENCE: &str = "crds/src/convert/absence.rs";
 const HISTORY_LINEAGE: &str = "operator/core/src/pve/history/lineage.rs";
 const GUARD_HA: &str = "operator/core/src/kinds/ha/guard.rs";
@@ -369,7 +369,7 @@ pub const BUGS: &[Bug] = &[
         finder: Sim("--features none --hosts 3 --tale none --faults none"),
         edits: &[
             (CONTROLLER_HOST_CONTROLLER, "old.is_some_and(|old| old.status == status)", "false"),
-            (CONTROLLER_STORE, "beats.has_flipped(&key)", "true"),
+            (CONTROLLER_INTAKE, "beats.has_flipped(&key)", "true"),
         ],
     },
     Bug {

@@ -141,7 +141,7 @@ async fn a_cluster_is_reconciled_as_soon_as_it_is_readable_again() {
         cluster["metadata"]["resourceVersion"] = json!(version);
         cluster["status"] = json!({"conditions": conditions});
         let cluster: Decoded<PveCluster> = serde_json::from_value(cluster).unwrap();
-        intakes[0].clusters.take(Event::Apply(cluster.or_partial()));
+        intakes[0].clusters.take(&Event::Apply(cluster.or_partial()));
         assert!(tokio::time::timeout(Duration::from_secs(1), queue.asked()).await.is_ok());
     }
 }

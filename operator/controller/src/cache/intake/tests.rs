@@ -1,5 +1,6 @@
 //! The watches against an API server without objects.
 
+use std::collections::BTreeSet;
 use std::future::pending;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -54,16 +55,16 @@ async fn deleting_a_cluster_triggers_its_hosts() {
     let news = Notifiers { clusters, hosts, beats: Arc::new(Heartbeats::default()) };
     let (_stores, mut intakes) = intakes(1, &news);
     let Intake { mut clusters, mut hosts, .. } = intakes.remove(0);
-    clusters.take(Event::Apply(gone.clone()));
-    hosts.take(Event::Apply(host));
+    clusters.take(&Event::Apply(gone.clone()));
+    hosts.take(&Event::Apply(host));
     assert_eq!(asked.asked().await.unwrap().0, HostKey::new("pve", "n1"));
     let mut edited = gone.clone();
     let mut another = gone;
     edited.metadata.generation = Some(2);
     another.metadata.uid = Some("u-2".to_owned());
-    let events = [Event::Apply(edited), Event::InitApply(another.clone()), Event::Delete(another)];
+    let events = [Event::Apply(edited), Event::Apply(another.clone()), Event::Delete(another)];
     for (event, is_gone) in events.into_iter().zip([false, true, true]) {
-        clusters.take(event);
+        clusters.take(&event);
         let again = tokio::time::timeout(Duration::from_secs(1), asked.asked()).await;
         let again = again.ok().flatten().map(|(host, _)| host);
         assert_eq!(again, is_gone.then(|| HostKey::new("pve", "n1")));
@@ -83,7 +84,7 @@ async fn releasing_a_host_triggers_its_former_cluster() {
     let claimed = serde_json::json!({"cluster": {"name": "prod", "uid": "u-1"}});
     let free = serde_json::json!({});
     for (status, triggers) in [(claimed, true), (free.clone(), true), (free, false)] {
-        intakes[0].hosts.take(host(status));
+        intakes[0].hosts.take(&host(status));
         let next = tokio::time::timeout(Duration::from_secs(1), asked.asked()).await;
         let next = next.ok().flatten().map(|(cluster, _)| cluster);
         assert_eq!(next, triggers.then(|| ClusterKey::new("pve", "prod")));
@@ -112,12 +113,39 @@ async fn deleting_or_renaming_a_cluster_triggers_the_clusters_with_its_name() {
             names
         };
         for known in [first.clone(), cluster("second", 1, "prod"), cluster("third", 1, "test")] {
-            intakes[0].clusters.take(Event::Apply(known));
+            intakes[0].clusters.take(&Event::Apply(known));
         }
         triggered().await;
-        intakes[0].clusters.take(event);
+        intakes[0].clusters.take(&event);
         assert_eq!(Vec::from_iter(triggered().await), ["first", "second"]);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_list_triggers_only_the_hosts_that_it_changes() {
+    let host = |name: &str, version: &str| -> PveHost {
+        let host = serde_json::json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
+            "metadata": {"name": name, "namespace": "pve", "resourceVersion": version}, "spec": {}});
+        serde_json::from_value(host).unwrap()
+    };
+    let (mut queue, hosts) = crate::queue::Queue::new();
+    let (stores, mut intakes) = intakes(1, &Notifiers { hosts, ..nowhere() });
+    let first = [("same", "1"), ("edited", "1"), ("deleted", "1")];
+    let second = [("same", "1"), ("edited", "2"), ("new", "2")];
+    let expected = [["deleted", "edited", "same"], ["deleted", "edited", "new"]];
+    for (listed, expected) in [first, second].into_iter().zip(expected) {
+        let objects = listed.map(|(name, version)| Event::InitApply(host(name, version)));
+        for event in [Event::Init].into_iter().chain(objects).chain([Event::InitDone]) {
+            intakes[0].hosts.take(&event);
+        }
+        let mut names = BTreeSet::new();
+        let wait = Duration::from_secs(1);
+        while let Ok(Some((key, _))) = tokio::time::timeout(wait, queue.asked()).await {
+            names.insert(key.name);
+        }
+        assert_eq!(Vec::from_iter(names), expected);
+    }
+    assert_eq!(stores.host(&HostKey::new("pve", "deleted")), None);
 }
 
 fn nowhere() -> Notifiers {
