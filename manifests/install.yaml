@@ -1994,6 +1994,80 @@ spec:
                     nullable: true
                     type: boolean
                 type: object
+              maintenanceRun:
+                description: Requests an upgrade or a reboot of the nodes, one at
+                  a time. It waits for `kubectl pvecm maintenance resume`.
+                nullable: true
+                properties:
+                  generation:
+                    description: Raise it to request a run. The run checks all nodes,
+                      and then waits for approval.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 1
+                    type: integer
+                  kind:
+                    description: '`Upgrade`: install the new packages, and reboot
+                      the nodes that need it. `Reboot`: reboot each node.'
+                    enum:
+                    - Upgrade
+                    - Reboot
+                    type: string
+                  nodes:
+                    description: The nodes, in their order. If unset, all that are
+                      not declared away or dead.
+                    items:
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    maxItems: 64
+                    type: array
+                  options:
+                    default: {}
+                    description: The harm that you accept. Without an option, a run
+                      that would do that harm is refused.
+                    properties:
+                      allowQuorumLoss:
+                        description: Of two nodes without a QDevice and without HA,
+                          one may go down. The other has no quorum meanwhile.
+                        type: boolean
+                      allowRestart:
+                        description: Containers may restart on another node, and again
+                          on their own node afterwards.
+                        type: boolean
+                      allowShutdown:
+                        description: A reboot may shut down the guests that cannot
+                          migrate. They are started again afterwards.
+                        type: boolean
+                      ignoreCeph:
+                        description: The node may go down although Ceph objects.
+                        type: boolean
+                      noHa:
+                        description: HA does not move its guests away.
+                        type: boolean
+                      noMigration:
+                        description: The guests that HA does not manage are not migrated.
+                        type: boolean
+                      noNoout:
+                        description: The node's OSDs do not get Ceph's flag `noout`.
+                        type: boolean
+                      withLocalDisks:
+                        description: Disks on local storages are copied to the other
+                          node, and back.
+                        type: boolean
+                    type: object
+                  timeoutSeconds:
+                    description: The run stops after this time without progress. A
+                      running task counts as progress. 900 if unset.
+                    format: int64
+                    maximum: 86400
+                    minimum: 30
+                    nullable: true
+                    type: integer
+                required:
+                - generation
+                - kind
+                type: object
               management:
                 description: The management network. The hosts must allow host edits.
                   The use of the new addresses and the removal of the old ones each
@@ -3092,8 +3166,7 @@ spec:
                         type: array
                       stayingOff:
                         description: Those of them that have no `onboot` and that
-                          HA does not manage. They are not waited for, unless they
-                          have moved to another node.
+                          HA does not manage. A boot does not start them.
                         items:
                           format: int32
                           maximum: 2147483647
@@ -3104,6 +3177,118 @@ spec:
                     required:
                     - at
                     type: object
+                  guests:
+                    description: What happens to the node's guests, besides those
+                      that HA moves.
+                    nullable: true
+                    properties:
+                      keptOff:
+                        description: The stopped guests with `onboot`, which the boot
+                          must not start.
+                        items:
+                          format: int32
+                          maximum: 2147483647
+                          minimum: 1
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                      moves:
+                        description: The guests that ran on the node. Each runs there
+                          again when the maintenance ends.
+                        items:
+                          description: How one guest gets through its node's maintenance.
+                          properties:
+                            guest:
+                              description: Its ID.
+                              format: int32
+                              maximum: 2147483647
+                              minimum: 1
+                              type: integer
+                            method:
+                              description: '`Live` or `LiveWithDisks`: it migrates.
+                                `Restart`: it restarts on the target. `Shutdown`:
+                                it stays, and is started after a reboot. `ShutdownByHa`:
+                                HA does that.'
+                              enum:
+                              - Live
+                              - LiveWithDisks
+                              - Restart
+                              - Shutdown
+                              - ShutdownByHa
+                              type: string
+                            target:
+                              description: The node that runs it meanwhile.
+                              maxLength: 63
+                              nullable: true
+                              type: string
+                          required:
+                          - guest
+                          - method
+                          type: object
+                        maxItems: 4096
+                        type: array
+                      orders:
+                        description: The migrations and starts that are due.
+                        items:
+                          description: One action on one node. The agent carries out
+                            each ID once per boot.
+                          properties:
+                            action:
+                              description: '`Check`: look for what speaks against
+                                a reboot. `CheckPackages`: also update the lists of
+                                packages. `Download` and `Install`: the upgrade. `Reboot`.
+                                `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                              enum:
+                              - Check
+                              - CheckPackages
+                              - Download
+                              - Install
+                              - Reboot
+                              - Migrate
+                              - MigrateWithDisks
+                              - Start
+                              type: string
+                            bootId:
+                              description: 'For `Reboot`: the boot that it ends.'
+                              maxLength: 64
+                              nullable: true
+                              type: string
+                            guests:
+                              description: The guest to migrate or start. For `Reboot`,
+                                the guests that it may shut down.
+                              items:
+                                format: int32
+                                maximum: 2147483647
+                                minimum: 1
+                                type: integer
+                              maxItems: 4096
+                              type: array
+                            id:
+                              description: Its name. A repetition has another one.
+                              maxLength: 80
+                              minLength: 1
+                              pattern: ^[A-Za-z0-9-]+$
+                              type: string
+                            node:
+                              description: The node that carries it out.
+                              maxLength: 63
+                              type: string
+                            target:
+                              description: The target of a migration.
+                              maxLength: 63
+                              nullable: true
+                              type: string
+                          required:
+                          - action
+                          - id
+                          - node
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
+                  isStuck:
+                    description: Waiting does not end what the message names.
+                    type: boolean
                   message:
                     description: 'What the operator waits for. With `Granted`: why
                       the permission would not be given now.'
@@ -3145,10 +3330,10 @@ spec:
                     type: string
                   state:
                     description: '`Refused`: the node must stay up for now. `Checking`:
-                      its agent has not answered yet. `Evacuating`: HA moves its guests.
-                      `Granted`: it may go down. `Returning`: the request was withdrawn,
-                      and the node is not healthy yet. `Overdue`: that has lasted
-                      15 minutes.'
+                      its agent has not answered yet. `Evacuating`: its guests move
+                      away. `Granted`: it may go down. `Returning`: the request was
+                      withdrawn, and the node is not healthy yet. `Overdue`: that
+                      has lasted 15 minutes.'
                     enum:
                     - Refused
                     - Checking
@@ -3161,6 +3346,251 @@ spec:
                 - node
                 - since
                 - state
+                type: object
+                x-kubernetes-map-type: atomic
+              maintenanceRun:
+                description: The present or the last upgrade or rolling reboot.
+                nullable: true
+                properties:
+                  annotationGeneration:
+                    default: 0
+                    description: The same for the annotation `pvecm.io/maintenance-run`.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  bootId:
+                    description: The boot of that node that the reboot ends.
+                    maxLength: 64
+                    nullable: true
+                    type: string
+                  guests:
+                    description: The guests that ran on the present node before its
+                      turn.
+                    items:
+                      format: int32
+                      maximum: 2147483647
+                      minimum: 1
+                      type: integer
+                    maxItems: 4096
+                    type: array
+                  isAborted:
+                    description: It ends once the present node's guests are home.
+                    type: boolean
+                  isAnnounced:
+                    description: 'Its result is sent as a notification: it was approved,
+                      or the spec has requested it.'
+                    type: boolean
+                  message:
+                    description: What it waits for, or why it has stopped.
+                    maxLength: 1024
+                    type: string
+                  orders:
+                    description: What the agents have to do in this step.
+                    items:
+                      description: One action on one node. The agent carries out each
+                        ID once per boot.
+                      properties:
+                        action:
+                          description: '`Check`: look for what speaks against a reboot.
+                            `CheckPackages`: also update the lists of packages. `Download`
+                            and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks`
+                            and `Start`: of a guest.'
+                          enum:
+                          - Check
+                          - CheckPackages
+                          - Download
+                          - Install
+                          - Reboot
+                          - Migrate
+                          - MigrateWithDisks
+                          - Start
+                          type: string
+                        bootId:
+                          description: 'For `Reboot`: the boot that it ends.'
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                        guests:
+                          description: The guest to migrate or start. For `Reboot`,
+                            the guests that it may shut down.
+                          items:
+                            format: int32
+                            maximum: 2147483647
+                            minimum: 1
+                            type: integer
+                          maxItems: 4096
+                          type: array
+                        id:
+                          description: Its name. A repetition has another one.
+                          maxLength: 80
+                          minLength: 1
+                          pattern: ^[A-Za-z0-9-]+$
+                          type: string
+                        node:
+                          description: The node that carries it out.
+                          maxLength: 63
+                          type: string
+                        target:
+                          description: The target of a migration.
+                          maxLength: 63
+                          nullable: true
+                          type: string
+                      required:
+                      - action
+                      - id
+                      - node
+                      type: object
+                    maxItems: 64
+                    type: array
+                  remaining:
+                    description: The nodes whose turn has not ended, in their order.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 64
+                    type: array
+                  report:
+                    description: The plan until its approval, the obstacles after
+                      a refusal, and otherwise the results.
+                    items:
+                      maxLength: 1024
+                      type: string
+                    maxItems: 256
+                    type: array
+                  request:
+                    description: What was requested.
+                    properties:
+                      generation:
+                        description: Raise it to request a run. The run checks all
+                          nodes, and then waits for approval.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 1
+                        type: integer
+                      kind:
+                        description: '`Upgrade`: install the new packages, and reboot
+                          the nodes that need it. `Reboot`: reboot each node.'
+                        enum:
+                        - Upgrade
+                        - Reboot
+                        type: string
+                      nodes:
+                        description: The nodes, in their order. If unset, all that
+                          are not declared away or dead.
+                        items:
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        maxItems: 64
+                        type: array
+                      options:
+                        default: {}
+                        description: The harm that you accept. Without an option,
+                          a run that would do that harm is refused.
+                        properties:
+                          allowQuorumLoss:
+                            description: Of two nodes without a QDevice and without
+                              HA, one may go down. The other has no quorum meanwhile.
+                            type: boolean
+                          allowRestart:
+                            description: Containers may restart on another node, and
+                              again on their own node afterwards.
+                            type: boolean
+                          allowShutdown:
+                            description: A reboot may shut down the guests that cannot
+                              migrate. They are started again afterwards.
+                            type: boolean
+                          ignoreCeph:
+                            description: The node may go down although Ceph objects.
+                            type: boolean
+                          noHa:
+                            description: HA does not move its guests away.
+                            type: boolean
+                          noMigration:
+                            description: The guests that HA does not manage are not
+                              migrated.
+                            type: boolean
+                          noNoout:
+                            description: The node's OSDs do not get Ceph's flag `noout`.
+                            type: boolean
+                          withLocalDisks:
+                            description: Disks on local storages are copied to the
+                              other node, and back.
+                            type: boolean
+                        type: object
+                      timeoutSeconds:
+                        description: The run stops after this time without progress.
+                          A running task counts as progress. 900 if unset.
+                        format: int64
+                        maximum: 86400
+                        minimum: 30
+                        nullable: true
+                        type: integer
+                    required:
+                    - generation
+                    - kind
+                    type: object
+                  sinceSeconds:
+                    description: The last progress, in seconds since 1970.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  specGeneration:
+                    default: 0
+                    description: The highest generation that the spec has requested.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  state:
+                    description: '`Checking`, `WaitingForApproval`, `Running` or `Stopped`.
+                      At its end `Done`, `Refused` or `Aborted`.'
+                    enum:
+                    - Checking
+                    - WaitingForApproval
+                    - Refused
+                    - Running
+                    - Stopped
+                    - Aborted
+                    - Done
+                    type: string
+                  step:
+                    description: '`Download` on all nodes. Then `Check`, `Empty`,
+                      `Install`, `Reboot` and `Return` for each node.'
+                    enum:
+                    - Download
+                    - Check
+                    - Empty
+                    - Install
+                    - Reboot
+                    - Return
+                    type: string
+                  stoppedGuests:
+                    description: The guests that the plan restarts or shuts down.
+                      The run stops no other guest.
+                    items:
+                      format: int32
+                      maximum: 2147483647
+                      minimum: 1
+                      type: integer
+                    maxItems: 16384
+                    type: array
+                  token:
+                    description: The value of the annotation `pvecm.io/maintenance-resume`,
+                      which approves or resumes the run, and of `pvecm.io/maintenance-abort`.
+                      It grows with each use.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                required:
+                - request
+                - sinceSeconds
+                - state
+                - step
+                - token
                 type: object
                 x-kubernetes-map-type: atomic
               met:
@@ -4416,6 +4846,85 @@ spec:
                           they are up again after the maintenance.
                         type: boolean
                     type: object
+                  maintenanceWork:
+                    description: Present on all nodes while one is in maintenance,
+                      or a run is at work.
+                    nullable: true
+                    properties:
+                      excusedNode:
+                        description: The node that has the permission to be down.
+                        maxLength: 63
+                        nullable: true
+                        type: string
+                      keptOff:
+                        description: The stopped guests whose `onboot` is switched
+                          off for now, so that a boot does not start them.
+                        items:
+                          format: int32
+                          maximum: 2147483647
+                          minimum: 1
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                      orders:
+                        description: The orders for this node.
+                        items:
+                          description: One action on one node. The agent carries out
+                            each ID once per boot.
+                          properties:
+                            action:
+                              description: '`Check`: look for what speaks against
+                                a reboot. `CheckPackages`: also update the lists of
+                                packages. `Download` and `Install`: the upgrade. `Reboot`.
+                                `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                              enum:
+                              - Check
+                              - CheckPackages
+                              - Download
+                              - Install
+                              - Reboot
+                              - Migrate
+                              - MigrateWithDisks
+                              - Start
+                              type: string
+                            bootId:
+                              description: 'For `Reboot`: the boot that it ends.'
+                              maxLength: 64
+                              nullable: true
+                              type: string
+                            guests:
+                              description: The guest to migrate or start. For `Reboot`,
+                                the guests that it may shut down.
+                              items:
+                                format: int32
+                                maximum: 2147483647
+                                minimum: 1
+                                type: integer
+                              maxItems: 4096
+                              type: array
+                            id:
+                              description: Its name. A repetition has another one.
+                              maxLength: 80
+                              minLength: 1
+                              pattern: ^[A-Za-z0-9-]+$
+                              type: string
+                            node:
+                              description: The node that carries it out.
+                              maxLength: 63
+                              type: string
+                            target:
+                              description: The target of a migration.
+                              maxLength: 63
+                              nullable: true
+                              type: string
+                          required:
+                          - action
+                          - id
+                          - node
+                          type: object
+                        maxItems: 128
+                        type: array
+                    type: object
                   memory:
                     description: What the agent is to keep for a later `PveCluster`.
                       If this is absent, it keeps what it has.
@@ -4597,6 +5106,35 @@ spec:
                           type: object
                         maxItems: 128
                         type: array
+                      announcement:
+                        description: The result of the last upgrade or rolling reboot.
+                        nullable: true
+                        properties:
+                          atSeconds:
+                            description: When that was, in seconds since 1970. One
+                              message is sent for each time.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          isFailure:
+                            description: The run was refused.
+                            type: boolean
+                          lines:
+                            description: The lines of the body.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 257
+                            type: array
+                          subject:
+                            description: The subject.
+                            maxLength: 1024
+                            type: string
+                        required:
+                        - atSeconds
+                        - subject
+                        type: object
                       delaySeconds:
                         description: How long a problem must last.
                         format: int32
@@ -5780,7 +6318,9 @@ spec:
                                       a rule of HA. `Storage` and `Mapping`: one that
                                       only `nodes` have. `LocalDisk`: a local storage,
                                       with replicas on `nodes`. `Bridge`. `LocalResource`:
-                                      a device or a file of the node. `Unknown`: any
+                                      a device or a file of the node. `NoLiveMigration`:
+                                      a device that prevents that. `HostProcessor`:
+                                      the CPU type `host` or `max`. `Unknown`: any
                                       need that is not listed, or not understood.'
                                     enum:
                                     - Unknown
@@ -5793,6 +6333,8 @@ spec:
                                     - Mapping
                                     - Bridge
                                     - LocalResource
+                                    - NoLiveMigration
+                                    - HostProcessor
                                     type: string
                                   name:
                                     description: Its name. For `Unknown`, the reason.
@@ -6025,6 +6567,10 @@ spec:
                     description: The answer to `status.cluster.maintenance`.
                     nullable: true
                     properties:
+                      awaitsHa:
+                        description: The node is back, and the obstacle is that HA
+                          has not finished.
+                        type: boolean
                       cephObjects:
                         description: Whether the obstacle is an objection of Ceph.
                         nullable: true
@@ -6074,6 +6620,145 @@ spec:
                         maxLength: 1024
                         nullable: true
                         type: string
+                    type: object
+                  maintenanceWork:
+                    description: The answer to `status.cluster.maintenanceWork`.
+                    nullable: true
+                    properties:
+                      busy:
+                        description: The work on this node that a reboot would abort.
+                        maxLength: 1024
+                        nullable: true
+                        type: string
+                      capacity:
+                        description: The node's room for guests. Absent if that is
+                          unknown.
+                        nullable: true
+                        properties:
+                          freeMebibytes:
+                            description: The memory that further guests could use.
+                            format: int32
+                            maximum: 2147483647
+                            minimum: 0
+                            type: integer
+                          guests:
+                            description: The memory that the running guests use.
+                            items:
+                              description: The memory that a guest uses.
+                              properties:
+                                guest:
+                                  description: The guest's ID.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: 1
+                                  type: integer
+                                mebibytes:
+                                  description: The amount, rounded up.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: 0
+                                  type: integer
+                              required:
+                              - guest
+                              - mebibytes
+                              type: object
+                            maxItems: 4096
+                            type: array
+                          processor:
+                            description: Its model.
+                            maxLength: 128
+                            type: string
+                          vendor:
+                            description: The vendor of the processor.
+                            maxLength: 128
+                            type: string
+                        required:
+                        - freeMebibytes
+                        - processor
+                        - vendor
+                        type: object
+                      isInstalling:
+                        description: A program holds the lock of dpkg.
+                        type: boolean
+                      isWorking:
+                        description: An order runs, which may have been withdrawn.
+                        type: boolean
+                      keptOff:
+                        description: The guests whose `onboot` the agent has switched
+                          off.
+                        items:
+                          format: int32
+                          maximum: 2147483647
+                          minimum: 1
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                      results:
+                        description: The answers to its orders.
+                        items:
+                          description: An agent's answer to an order.
+                          properties:
+                            findings:
+                              description: What a check or an upgrade has found.
+                              nullable: true
+                              properties:
+                                backupDueSeconds:
+                                  description: When a backup job starts on this node,
+                                    in seconds since 1970, if that is within 30 minutes.
+                                  format: int64
+                                  maximum: 9007199254740991
+                                  minimum: 0
+                                  nullable: true
+                                  type: integer
+                                cephObjection:
+                                  description: Why Ceph cannot do without the node.
+                                  maxLength: 1024
+                                  nullable: true
+                                  type: string
+                                keptFiles:
+                                  description: The edited configuration files that
+                                    the upgrade has not replaced with their new versions.
+                                  items:
+                                    maxLength: 256
+                                    type: string
+                                  maxItems: 64
+                                  type: array
+                                needsReboot:
+                                  default: false
+                                  description: Another kernel would boot, or a package
+                                    has asked for a reboot.
+                                  type: boolean
+                                packages:
+                                  default: 0
+                                  description: The number of packages that the upgrade
+                                    installs or completes.
+                                  format: int32
+                                  maximum: 2147483647
+                                  minimum: 0
+                                  type: integer
+                              type: object
+                            id:
+                              description: The order's ID.
+                              maxLength: 80
+                              type: string
+                            message:
+                              description: Why it waits or has failed.
+                              maxLength: 1024
+                              type: string
+                            state:
+                              description: '`Waiting`, `Running`, `Done` or `Failed`.'
+                              enum:
+                              - Waiting
+                              - Running
+                              - Done
+                              - Failed
+                              type: string
+                          required:
+                          - id
+                          - state
+                          type: object
+                        maxItems: 128
+                        type: array
                     type: object
                   newestGuests:
                     description: 'While the host misses other nodes: the guests in

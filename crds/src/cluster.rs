@@ -20,6 +20,7 @@ mod warnings;
 
 use kube::{CustomResource, KubeSchema, ResourceExt as _};
 use pvecm_core::health::notify::Settings;
+use pvecm_core::rollout::maintenance::run::{Run, RunRequest};
 use serde::{Deserialize, Serialize};
 
 pub use crate::changed_setting::ChangedSetting;
@@ -210,6 +211,10 @@ pub struct PveClusterSpec {
     /// If unset, the nodes keep the last settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside_copy: Option<crate::outside_copy::OutsideCopy>,
+    /// Requests an upgrade or a reboot of the nodes, one at a time. It waits for `kubectl pvecm
+    /// maintenance resume`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance_run: Option<RunRequest>,
 }
 
 impl PveClusterSpec {
@@ -262,6 +267,11 @@ impl PveCluster {
     /// The state of the current maintenance.
     pub fn maintenance(&self) -> Option<&Maintenance> {
         self.status.as_ref()?.maintenance.as_ref()
+    }
+
+    /// The present or the last upgrade or rolling reboot.
+    pub fn maintenance_run(&self) -> Option<&Run> {
+        self.status.as_ref()?.maintenance_run.as_deref()
     }
 
     /// The settings that the operator has changed.

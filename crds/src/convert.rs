@@ -17,6 +17,7 @@ mod host;
 mod host_edit;
 mod limits;
 mod maintenance;
+mod maintenance_run;
 mod migration;
 mod name_conflict;
 mod observed;

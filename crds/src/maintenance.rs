@@ -3,6 +3,8 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::KubeSchema;
 pub use pvecm_core::rollout::maintenance::MaintenanceState;
+use pvecm_core::rollout::maintenance::Options;
+use pvecm_core::rollout::maintenance::moves::GuestWork;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -17,8 +19,45 @@ pub const IGNORE_CEPH_ANNOTATION: &str = "pvecm.io/maintenance-ignore-ceph";
 pub const ALLOW_SHUTDOWN_ANNOTATION: &str = "pvecm.io/maintenance-allow-shutdown";
 /// With the value `false`, the node's OSDs do not get Ceph's flag `noout`.
 pub const NOOUT_ANNOTATION: &str = "pvecm.io/maintenance-noout";
+/// With the value `true`, containers may restart on another node.
+pub const ALLOW_RESTART_ANNOTATION: &str = "pvecm.io/maintenance-allow-restart";
+/// With the value `true`, disks on local storages are copied.
+pub const LOCAL_DISKS_ANNOTATION: &str = "pvecm.io/maintenance-with-local-disks";
+/// With the value `true`, one of two nodes may go down although the other then has no quorum.
+pub const QUORUM_LOSS_ANNOTATION: &str = "pvecm.io/maintenance-allow-quorum-loss";
+/// With the value `false`, the guests that HA does not manage are not migrated.
+pub const MIGRATION_ANNOTATION: &str = "pvecm.io/maintenance-migration";
+/// A number. Each new value repeats the migrations and starts that have failed.
+pub const RETRY_ANNOTATION: &str = "pvecm.io/maintenance-retry";
+/// A request for a run, as `spec.maintenanceRun` in JSON.
+pub const RUN_ANNOTATION: &str = "pvecm.io/maintenance-run";
+/// With the value of `status.maintenanceRun.token`, it approves or resumes the run.
+pub const RESUME_ANNOTATION: &str = "pvecm.io/maintenance-resume";
+/// With that value, it ends the run.
+pub const ABORT_ANNOTATION: &str = "pvecm.io/maintenance-abort";
+/// The nodes whose command of `maintenance each` has not succeeded yet. It exists until that has ended.
+pub const REMAINING_ANNOTATION: &str = "pvecm.io/maintenance-remaining";
 /// The entries of `status.maintenance.missing`, separated by commas, without which the maintenance ends.
 pub const WITHOUT_ANNOTATION: &str = "pvecm.io/maintenance-without";
+
+/// The file on each host that names the node with the permission to be down. It is empty otherwise.
+pub const EXCUSED_NODE_PATH: &str = "/run/pvecm-agent/notes/excused-node";
+
+/// Each option with its annotation, and the value that switches the option on.
+pub const fn option_annotations(
+    options: &mut Options,
+) -> [(&mut bool, &'static str, &'static str); 8] {
+    [
+        (&mut options.allow_restart, ALLOW_RESTART_ANNOTATION, "true"),
+        (&mut options.allow_shutdown, ALLOW_SHUTDOWN_ANNOTATION, "true"),
+        (&mut options.with_local_disks, LOCAL_DISKS_ANNOTATION, "true"),
+        (&mut options.allow_quorum_loss, QUORUM_LOSS_ANNOTATION, "true"),
+        (&mut options.no_migration, MIGRATION_ANNOTATION, "false"),
+        (&mut options.no_ha, HA_ANNOTATION, "false"),
+        (&mut options.no_noout, NOOUT_ANNOTATION, "false"),
+        (&mut options.ignore_ceph, IGNORE_CEPH_ANNOTATION, "true"),
+    ]
+}
 
 /// The permission for one node to go down. The annotation `pvecm.io/maintenance=NODE` requests it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
@@ -28,13 +67,19 @@ pub struct Maintenance {
     #[schemars(length(max = 63))]
     pub node: String,
     /// `Refused`: the node must stay up for now. `Checking`: its agent has not answered yet.
-    /// `Evacuating`: HA moves its guests. `Granted`: it may go down. `Returning`: the request was
+    /// `Evacuating`: its guests move away. `Granted`: it may go down. `Returning`: the request was
     /// withdrawn, and the node is not healthy yet. `Overdue`: that has lasted 15 minutes.
     pub state: MaintenanceState,
     /// What the operator waits for. With `Granted`: why the permission would not be given now.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 1024))]
     pub message: String,
+    /// Waiting does not end what the message names.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_stuck: bool,
+    /// What happens to the node's guests, besides those that HA moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guests: Option<GuestWork>,
     /// Whether the node is put into the maintenance mode of HA.
     #[serde(default)]
     pub moves_ha_guests: bool,
@@ -66,8 +111,7 @@ pub struct RunningBefore {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub guests: Vec<i32>,
-    /// Those of them that have no `onboot` and that HA does not manage. They are not waited for,
-    /// unless they have moved to another node.
+    /// Those of them that have no `onboot` and that HA does not manage. A boot does not start them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub staying_off: Vec<i32>,
@@ -139,12 +183,15 @@ pub struct MaintenanceAnswer {
     /// Whether the obstacle is an objection of Ceph.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ceph_objects: Option<bool>,
+    /// The node is back, and the obstacle is that HA has not finished.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_ha: bool,
 }
 
 impl MaintenanceAnswer {
     /// The answer to a task.
     pub fn new(task: MaintenanceTask, obstacle: Option<&str>) -> Self {
-        Self { task, obstacle: obstacle.map(crate::limited), ceph_objects: None }
+        Self { task, obstacle: obstacle.map(crate::limited), ceph_objects: None, awaits_ha: false }
     }
 
     /// Whether only Ceph keeps the task from being done.
@@ -162,6 +209,8 @@ impl Maintenance {
             node,
             state,
             message: String::new(),
+            is_stuck: false,
+            guests: None,
             moves_ha_guests,
             since,
             sets_noout: false,
@@ -176,6 +225,12 @@ impl Maintenance {
         matches!(self.state, MaintenanceState::Returning | MaintenanceState::Overdue)
     }
 
+    /// Whether a guest or a daemon is missing that is not just on its way home.
+    pub fn lacks_something(&self) -> bool {
+        let is_moving = self.guests.as_ref().is_some_and(|it| !it.orders.is_empty());
+        !self.missing.is_empty() && (self.is_stuck || !is_moving)
+    }
+
     /// What the node's agent has to do with Ceph. A refusal may last for days, and gets no flag.
     pub(crate) fn ceph_task(&self) -> CephTask {
         CephTask {
@@ -187,8 +242,10 @@ impl Maintenance {
     /// What the node's agent has to do in this state.
     pub const fn task(&self) -> Option<MaintenanceTask> {
         Some(match self.state {
-            MaintenanceState::Refused | MaintenanceState::Checking => MaintenanceTask::Check,
-            MaintenanceState::Evacuating => MaintenanceTask::Evacuate,
+            MaintenanceState::Evacuating if self.moves_ha_guests => MaintenanceTask::Evacuate,
+            MaintenanceState::Refused
+            | MaintenanceState::Checking
+            | MaintenanceState::Evacuating => MaintenanceTask::Check,
             MaintenanceState::Granted => return None,
             MaintenanceState::Returning | MaintenanceState::Overdue if self.moves_ha_guests => {
                 MaintenanceTask::ReturnToHa

@@ -259,6 +259,70 @@ spec:
                     nullable: true
                     type: boolean
                 type: object
+              maintenanceRun:
+                description: Requests an upgrade or a reboot of the nodes, one at a time. It waits for `kubectl pvecm maintenance resume`.
+                nullable: true
+                properties:
+                  generation:
+                    description: Raise it to request a run. The run checks all nodes, and then waits for approval.
+                    format: int64
+                    maximum: 9007199254740991.0
+                    minimum: 1.0
+                    type: integer
+                  kind:
+                    description: '`Upgrade`: install the new packages, and reboot the nodes that need it. `Reboot`: reboot each node.'
+                    enum:
+                    - Upgrade
+                    - Reboot
+                    type: string
+                  nodes:
+                    description: The nodes, in their order. If unset, all that are not declared away or dead.
+                    items:
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    maxItems: 64
+                    type: array
+                  options:
+                    default: {}
+                    description: The harm that you accept. Without an option, a run that would do that harm is refused.
+                    properties:
+                      allowQuorumLoss:
+                        description: Of two nodes without a QDevice and without HA, one may go down. The other has no quorum meanwhile.
+                        type: boolean
+                      allowRestart:
+                        description: Containers may restart on another node, and again on their own node afterwards.
+                        type: boolean
+                      allowShutdown:
+                        description: A reboot may shut down the guests that cannot migrate. They are started again afterwards.
+                        type: boolean
+                      ignoreCeph:
+                        description: The node may go down although Ceph objects.
+                        type: boolean
+                      noHa:
+                        description: HA does not move its guests away.
+                        type: boolean
+                      noMigration:
+                        description: The guests that HA does not manage are not migrated.
+                        type: boolean
+                      noNoout:
+                        description: The node's OSDs do not get Ceph's flag `noout`.
+                        type: boolean
+                      withLocalDisks:
+                        description: Disks on local storages are copied to the other node, and back.
+                        type: boolean
+                    type: object
+                  timeoutSeconds:
+                    description: The run stops after this time without progress. A running task counts as progress. 900 if unset.
+                    format: int64
+                    maximum: 86400.0
+                    minimum: 30.0
+                    nullable: true
+                    type: integer
+                required:
+                - generation
+                - kind
+                type: object
               management:
                 description: The management network. The hosts must allow host edits. The use of the new addresses and the removal of the old ones each wait for approval.
                 nullable: true
@@ -1143,7 +1207,7 @@ spec:
                         maxItems: 16384
                         type: array
                       stayingOff:
-                        description: Those of them that have no `onboot` and that HA does not manage. They are not waited for, unless they have moved to another node.
+                        description: Those of them that have no `onboot` and that HA does not manage. A boot does not start them.
                         items:
                           format: int32
                           maximum: 2147483647.0
@@ -1154,6 +1218,107 @@ spec:
                     required:
                     - at
                     type: object
+                  guests:
+                    description: What happens to the node's guests, besides those that HA moves.
+                    nullable: true
+                    properties:
+                      keptOff:
+                        description: The stopped guests with `onboot`, which the boot must not start.
+                        items:
+                          format: int32
+                          maximum: 2147483647.0
+                          minimum: 1.0
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                      moves:
+                        description: The guests that ran on the node. Each runs there again when the maintenance ends.
+                        items:
+                          description: How one guest gets through its node's maintenance.
+                          properties:
+                            guest:
+                              description: Its ID.
+                              format: int32
+                              maximum: 2147483647.0
+                              minimum: 1.0
+                              type: integer
+                            method:
+                              description: '`Live` or `LiveWithDisks`: it migrates. `Restart`: it restarts on the target. `Shutdown`: it stays, and is started after a reboot. `ShutdownByHa`: HA does that.'
+                              enum:
+                              - Live
+                              - LiveWithDisks
+                              - Restart
+                              - Shutdown
+                              - ShutdownByHa
+                              type: string
+                            target:
+                              description: The node that runs it meanwhile.
+                              maxLength: 63
+                              nullable: true
+                              type: string
+                          required:
+                          - guest
+                          - method
+                          type: object
+                        maxItems: 4096
+                        type: array
+                      orders:
+                        description: The migrations and starts that are due.
+                        items:
+                          description: One action on one node. The agent carries out each ID once per boot.
+                          properties:
+                            action:
+                              description: '`Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                              enum:
+                              - Check
+                              - CheckPackages
+                              - Download
+                              - Install
+                              - Reboot
+                              - Migrate
+                              - MigrateWithDisks
+                              - Start
+                              type: string
+                            bootId:
+                              description: 'For `Reboot`: the boot that it ends.'
+                              maxLength: 64
+                              nullable: true
+                              type: string
+                            guests:
+                              description: The guest to migrate or start. For `Reboot`, the guests that it may shut down.
+                              items:
+                                format: int32
+                                maximum: 2147483647.0
+                                minimum: 1.0
+                                type: integer
+                              maxItems: 4096
+                              type: array
+                            id:
+                              description: Its name. A repetition has another one.
+                              maxLength: 80
+                              minLength: 1
+                              pattern: ^[A-Za-z0-9-]+$
+                              type: string
+                            node:
+                              description: The node that carries it out.
+                              maxLength: 63
+                              type: string
+                            target:
+                              description: The target of a migration.
+                              maxLength: 63
+                              nullable: true
+                              type: string
+                          required:
+                          - action
+                          - id
+                          - node
+                          type: object
+                        maxItems: 64
+                        type: array
+                    type: object
+                  isStuck:
+                    description: Waiting does not end what the message names.
+                    type: boolean
                   message:
                     description: 'What the operator waits for. With `Granted`: why the permission would not be given now.'
                     maxLength: 1024
@@ -1188,7 +1353,7 @@ spec:
                     format: date-time
                     type: string
                   state:
-                    description: '`Refused`: the node must stay up for now. `Checking`: its agent has not answered yet. `Evacuating`: HA moves its guests. `Granted`: it may go down. `Returning`: the request was withdrawn, and the node is not healthy yet. `Overdue`: that has lasted 15 minutes.'
+                    description: '`Refused`: the node must stay up for now. `Checking`: its agent has not answered yet. `Evacuating`: its guests move away. `Granted`: it may go down. `Returning`: the request was withdrawn, and the node is not healthy yet. `Overdue`: that has lasted 15 minutes.'
                     enum:
                     - Refused
                     - Checking
@@ -1201,6 +1366,228 @@ spec:
                 - node
                 - since
                 - state
+                type: object
+                x-kubernetes-map-type: atomic
+              maintenanceRun:
+                description: The present or the last upgrade or rolling reboot.
+                nullable: true
+                properties:
+                  annotationGeneration:
+                    default: 0
+                    description: The same for the annotation `pvecm.io/maintenance-run`.
+                    format: int64
+                    maximum: 9007199254740991.0
+                    minimum: 0.0
+                    type: integer
+                  bootId:
+                    description: The boot of that node that the reboot ends.
+                    maxLength: 64
+                    nullable: true
+                    type: string
+                  guests:
+                    description: The guests that ran on the present node before its turn.
+                    items:
+                      format: int32
+                      maximum: 2147483647.0
+                      minimum: 1.0
+                      type: integer
+                    maxItems: 4096
+                    type: array
+                  isAborted:
+                    description: It ends once the present node's guests are home.
+                    type: boolean
+                  isAnnounced:
+                    description: 'Its result is sent as a notification: it was approved, or the spec has requested it.'
+                    type: boolean
+                  message:
+                    description: What it waits for, or why it has stopped.
+                    maxLength: 1024
+                    type: string
+                  orders:
+                    description: What the agents have to do in this step.
+                    items:
+                      description: One action on one node. The agent carries out each ID once per boot.
+                      properties:
+                        action:
+                          description: '`Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                          enum:
+                          - Check
+                          - CheckPackages
+                          - Download
+                          - Install
+                          - Reboot
+                          - Migrate
+                          - MigrateWithDisks
+                          - Start
+                          type: string
+                        bootId:
+                          description: 'For `Reboot`: the boot that it ends.'
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                        guests:
+                          description: The guest to migrate or start. For `Reboot`, the guests that it may shut down.
+                          items:
+                            format: int32
+                            maximum: 2147483647.0
+                            minimum: 1.0
+                            type: integer
+                          maxItems: 4096
+                          type: array
+                        id:
+                          description: Its name. A repetition has another one.
+                          maxLength: 80
+                          minLength: 1
+                          pattern: ^[A-Za-z0-9-]+$
+                          type: string
+                        node:
+                          description: The node that carries it out.
+                          maxLength: 63
+                          type: string
+                        target:
+                          description: The target of a migration.
+                          maxLength: 63
+                          nullable: true
+                          type: string
+                      required:
+                      - action
+                      - id
+                      - node
+                      type: object
+                    maxItems: 64
+                    type: array
+                  remaining:
+                    description: The nodes whose turn has not ended, in their order.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 64
+                    type: array
+                  report:
+                    description: The plan until its approval, the obstacles after a refusal, and otherwise the results.
+                    items:
+                      maxLength: 1024
+                      type: string
+                    maxItems: 256
+                    type: array
+                  request:
+                    description: What was requested.
+                    properties:
+                      generation:
+                        description: Raise it to request a run. The run checks all nodes, and then waits for approval.
+                        format: int64
+                        maximum: 9007199254740991.0
+                        minimum: 1.0
+                        type: integer
+                      kind:
+                        description: '`Upgrade`: install the new packages, and reboot the nodes that need it. `Reboot`: reboot each node.'
+                        enum:
+                        - Upgrade
+                        - Reboot
+                        type: string
+                      nodes:
+                        description: The nodes, in their order. If unset, all that are not declared away or dead.
+                        items:
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        maxItems: 64
+                        type: array
+                      options:
+                        default: {}
+                        description: The harm that you accept. Without an option, a run that would do that harm is refused.
+                        properties:
+                          allowQuorumLoss:
+                            description: Of two nodes without a QDevice and without HA, one may go down. The other has no quorum meanwhile.
+                            type: boolean
+                          allowRestart:
+                            description: Containers may restart on another node, and again on their own node afterwards.
+                            type: boolean
+                          allowShutdown:
+                            description: A reboot may shut down the guests that cannot migrate. They are started again afterwards.
+                            type: boolean
+                          ignoreCeph:
+                            description: The node may go down although Ceph objects.
+                            type: boolean
+                          noHa:
+                            description: HA does not move its guests away.
+                            type: boolean
+                          noMigration:
+                            description: The guests that HA does not manage are not migrated.
+                            type: boolean
+                          noNoout:
+                            description: The node's OSDs do not get Ceph's flag `noout`.
+                            type: boolean
+                          withLocalDisks:
+                            description: Disks on local storages are copied to the other node, and back.
+                            type: boolean
+                        type: object
+                      timeoutSeconds:
+                        description: The run stops after this time without progress. A running task counts as progress. 900 if unset.
+                        format: int64
+                        maximum: 86400.0
+                        minimum: 30.0
+                        nullable: true
+                        type: integer
+                    required:
+                    - generation
+                    - kind
+                    type: object
+                  sinceSeconds:
+                    description: The last progress, in seconds since 1970.
+                    format: int64
+                    maximum: 9007199254740991.0
+                    minimum: 0.0
+                    type: integer
+                  specGeneration:
+                    default: 0
+                    description: The highest generation that the spec has requested.
+                    format: int64
+                    maximum: 9007199254740991.0
+                    minimum: 0.0
+                    type: integer
+                  state:
+                    description: '`Checking`, `WaitingForApproval`, `Running` or `Stopped`. At its end `Done`, `Refused` or `Aborted`.'
+                    enum:
+                    - Checking
+                    - WaitingForApproval
+                    - Refused
+                    - Running
+                    - Stopped
+                    - Aborted
+                    - Done
+                    type: string
+                  step:
+                    description: '`Download` on all nodes. Then `Check`, `Empty`, `Install`, `Reboot` and `Return` for each node.'
+                    enum:
+                    - Download
+                    - Check
+                    - Empty
+                    - Install
+                    - Reboot
+                    - Return
+                    type: string
+                  stoppedGuests:
+                    description: The guests that the plan restarts or shuts down. The run stops no other guest.
+                    items:
+                      format: int32
+                      maximum: 2147483647.0
+                      minimum: 1.0
+                      type: integer
+                    maxItems: 16384
+                    type: array
+                  token:
+                    description: The value of the annotation `pvecm.io/maintenance-resume`, which approves or resumes the run, and of `pvecm.io/maintenance-abort`. It grows with each use.
+                    format: int64
+                    maximum: 9007199254740991.0
+                    minimum: 0.0
+                    type: integer
+                required:
+                - request
+                - sinceSeconds
+                - state
+                - step
+                - token
                 type: object
                 x-kubernetes-map-type: atomic
               met:

@@ -567,6 +567,78 @@ spec:
                         description: Keep the flag `noout` on the node's OSDs, until they are up again after the maintenance.
                         type: boolean
                     type: object
+                  maintenanceWork:
+                    description: Present on all nodes while one is in maintenance, or a run is at work.
+                    nullable: true
+                    properties:
+                      excusedNode:
+                        description: The node that has the permission to be down.
+                        maxLength: 63
+                        nullable: true
+                        type: string
+                      keptOff:
+                        description: The stopped guests whose `onboot` is switched off for now, so that a boot does not start them.
+                        items:
+                          format: int32
+                          maximum: 2147483647.0
+                          minimum: 1.0
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                      orders:
+                        description: The orders for this node.
+                        items:
+                          description: One action on one node. The agent carries out each ID once per boot.
+                          properties:
+                            action:
+                              description: '`Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                              enum:
+                              - Check
+                              - CheckPackages
+                              - Download
+                              - Install
+                              - Reboot
+                              - Migrate
+                              - MigrateWithDisks
+                              - Start
+                              type: string
+                            bootId:
+                              description: 'For `Reboot`: the boot that it ends.'
+                              maxLength: 64
+                              nullable: true
+                              type: string
+                            guests:
+                              description: The guest to migrate or start. For `Reboot`, the guests that it may shut down.
+                              items:
+                                format: int32
+                                maximum: 2147483647.0
+                                minimum: 1.0
+                                type: integer
+                              maxItems: 4096
+                              type: array
+                            id:
+                              description: Its name. A repetition has another one.
+                              maxLength: 80
+                              minLength: 1
+                              pattern: ^[A-Za-z0-9-]+$
+                              type: string
+                            node:
+                              description: The node that carries it out.
+                              maxLength: 63
+                              type: string
+                            target:
+                              description: The target of a migration.
+                              maxLength: 63
+                              nullable: true
+                              type: string
+                          required:
+                          - action
+                          - id
+                          - node
+                          type: object
+                        maxItems: 128
+                        type: array
+                    type: object
                   memory:
                     description: What the agent is to keep for a later `PveCluster`. If this is absent, it keeps what it has.
                     nullable: true
@@ -729,6 +801,34 @@ spec:
                           type: object
                         maxItems: 128
                         type: array
+                      announcement:
+                        description: The result of the last upgrade or rolling reboot.
+                        nullable: true
+                        properties:
+                          atSeconds:
+                            description: When that was, in seconds since 1970. One message is sent for each time.
+                            format: int64
+                            maximum: 9007199254740991.0
+                            minimum: 0.0
+                            type: integer
+                          isFailure:
+                            description: The run was refused.
+                            type: boolean
+                          lines:
+                            description: The lines of the body.
+                            items:
+                              maxLength: 1024
+                              type: string
+                            maxItems: 257
+                            type: array
+                          subject:
+                            description: The subject.
+                            maxLength: 1024
+                            type: string
+                        required:
+                        - atSeconds
+                        - subject
+                        type: object
                       delaySeconds:
                         description: How long a problem must last.
                         format: int32
@@ -1781,7 +1881,7 @@ spec:
                                     maxItems: 4096
                                     type: array
                                   kind:
-                                    description: '`Lock`: a lock that no task holds. `StrictRule`, `PreferenceRule` and `SeparationRule`: a rule of HA. `Storage` and `Mapping`: one that only `nodes` have. `LocalDisk`: a local storage, with replicas on `nodes`. `Bridge`. `LocalResource`: a device or a file of the node. `Unknown`: any need that is not listed, or not understood.'
+                                    description: '`Lock`: a lock that no task holds. `StrictRule`, `PreferenceRule` and `SeparationRule`: a rule of HA. `Storage` and `Mapping`: one that only `nodes` have. `LocalDisk`: a local storage, with replicas on `nodes`. `Bridge`. `LocalResource`: a device or a file of the node. `NoLiveMigration`: a device that prevents that. `HostProcessor`: the CPU type `host` or `max`. `Unknown`: any need that is not listed, or not understood.'
                                     enum:
                                     - Unknown
                                     - Lock
@@ -1793,6 +1893,8 @@ spec:
                                     - Mapping
                                     - Bridge
                                     - LocalResource
+                                    - NoLiveMigration
+                                    - HostProcessor
                                     type: string
                                   name:
                                     description: Its name. For `Unknown`, the reason.
@@ -2000,6 +2102,9 @@ spec:
                     description: The answer to `status.cluster.maintenance`.
                     nullable: true
                     properties:
+                      awaitsHa:
+                        description: The node is back, and the obstacle is that HA has not finished.
+                        type: boolean
                       cephObjects:
                         description: Whether the obstacle is an objection of Ceph.
                         nullable: true
@@ -2045,6 +2150,139 @@ spec:
                         maxLength: 1024
                         nullable: true
                         type: string
+                    type: object
+                  maintenanceWork:
+                    description: The answer to `status.cluster.maintenanceWork`.
+                    nullable: true
+                    properties:
+                      busy:
+                        description: The work on this node that a reboot would abort.
+                        maxLength: 1024
+                        nullable: true
+                        type: string
+                      capacity:
+                        description: The node's room for guests. Absent if that is unknown.
+                        nullable: true
+                        properties:
+                          freeMebibytes:
+                            description: The memory that further guests could use.
+                            format: int32
+                            maximum: 2147483647.0
+                            minimum: 0.0
+                            type: integer
+                          guests:
+                            description: The memory that the running guests use.
+                            items:
+                              description: The memory that a guest uses.
+                              properties:
+                                guest:
+                                  description: The guest's ID.
+                                  format: int32
+                                  maximum: 2147483647.0
+                                  minimum: 1.0
+                                  type: integer
+                                mebibytes:
+                                  description: The amount, rounded up.
+                                  format: int32
+                                  maximum: 2147483647.0
+                                  minimum: 0.0
+                                  type: integer
+                              required:
+                              - guest
+                              - mebibytes
+                              type: object
+                            maxItems: 4096
+                            type: array
+                          processor:
+                            description: Its model.
+                            maxLength: 128
+                            type: string
+                          vendor:
+                            description: The vendor of the processor.
+                            maxLength: 128
+                            type: string
+                        required:
+                        - freeMebibytes
+                        - processor
+                        - vendor
+                        type: object
+                      isInstalling:
+                        description: A program holds the lock of dpkg.
+                        type: boolean
+                      isWorking:
+                        description: An order runs, which may have been withdrawn.
+                        type: boolean
+                      keptOff:
+                        description: The guests whose `onboot` the agent has switched off.
+                        items:
+                          format: int32
+                          maximum: 2147483647.0
+                          minimum: 1.0
+                          type: integer
+                        maxItems: 4096
+                        type: array
+                      results:
+                        description: The answers to its orders.
+                        items:
+                          description: An agent's answer to an order.
+                          properties:
+                            findings:
+                              description: What a check or an upgrade has found.
+                              nullable: true
+                              properties:
+                                backupDueSeconds:
+                                  description: When a backup job starts on this node, in seconds since 1970, if that is within 30 minutes.
+                                  format: int64
+                                  maximum: 9007199254740991.0
+                                  minimum: 0.0
+                                  nullable: true
+                                  type: integer
+                                cephObjection:
+                                  description: Why Ceph cannot do without the node.
+                                  maxLength: 1024
+                                  nullable: true
+                                  type: string
+                                keptFiles:
+                                  description: The edited configuration files that the upgrade has not replaced with their new versions.
+                                  items:
+                                    maxLength: 256
+                                    type: string
+                                  maxItems: 64
+                                  type: array
+                                needsReboot:
+                                  default: false
+                                  description: Another kernel would boot, or a package has asked for a reboot.
+                                  type: boolean
+                                packages:
+                                  default: 0
+                                  description: The number of packages that the upgrade installs or completes.
+                                  format: int32
+                                  maximum: 2147483647.0
+                                  minimum: 0.0
+                                  type: integer
+                              type: object
+                            id:
+                              description: The order's ID.
+                              maxLength: 80
+                              type: string
+                            message:
+                              description: Why it waits or has failed.
+                              maxLength: 1024
+                              type: string
+                            state:
+                              description: '`Waiting`, `Running`, `Done` or `Failed`.'
+                              enum:
+                              - Waiting
+                              - Running
+                              - Done
+                              - Failed
+                              type: string
+                          required:
+                          - id
+                          - state
+                          type: object
+                        maxItems: 128
+                        type: array
                     type: object
                   newestGuests:
                     description: 'While the host misses other nodes: the guests in its /etc/pve whose configurations were written last. They show whether several partitions have changed guests.'

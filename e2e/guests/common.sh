@@ -5,7 +5,7 @@
 . /usr/share/pve-standin/daemon.sh
 
 readonly HA_RESOURCES=/etc/pve/ha/resources.cfg
-# It has the files ID.hardware and ID.request of each guest's process.
+# It has the files ID.hardware, ID.request and ID.state of each guest's process.
 readonly PROCESSES=/run/pve-standin
 
 # Sets variable $1 to the path that the configuration of guest $2 has on node $3.

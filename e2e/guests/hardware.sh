@@ -45,6 +45,7 @@ start_process() {
         if holds_volume "$key" "${main[$key]}"; then require_volume "${main[$key]%%,*}"; fi
     done
     request_hardware
+    echo running >"$PROCESSES/$id.state"
     # At a shutdown, systemd then kills only what these two units have left running.
     systemd-run --quiet --collect --unit="guest-$id" --property='Before=pve-ha-lrm.service pve-guests.service' \
         /usr/share/pve-standin/guests/process "$guest"

@@ -31,7 +31,9 @@ start_on_target() {
         remove_lock
         fail "online migrate failure - the configuration and the process differ in ${differing//$'\n'/, }"
     fi
-    on_node "$1" qm start "$id" --migratedfrom "$HOST"
+    on_node "$1" qm start "$id" --migratedfrom "$HOST" || { remove_lock && fail 'online migrate failure - the target has not started'; }
+    # The source pauses for the end of the transfer, and stays so if the migration is killed.
+    echo postmigrate >"$PROCESSES/$id.state"
 }
 
 # A running virtual machine moves live, and a running container is restarted on the target.

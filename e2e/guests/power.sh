@@ -53,6 +53,12 @@ run_start() {
 
 # Ends the process in a task of the type qm$1 or vz$1.
 stop_guest() {
+    # One end of a migration has a process, and no configuration.
+    if [[ -v options[migratedfrom] ]]; then
+        begin_task qmstop
+        end_guest "$guest"
+        return
+    fi
     if is_left_to_ha; then
         request_from_ha stopped hastop
         return
@@ -94,10 +100,16 @@ run_status() {
     if has_flag verbose && is_vm && [[ $status == running ]]; then
         print_devices
         pid_path pid_file "$guest"
-        printf 'pid: %s\nqmpstatus: running\n' "$(<"$pid_file")"
+        printf 'pid: %s\nqmpstatus: %s\n' "$(<"$pid_file")" "$(<"$PROCESSES/$id.state")"
     fi
     echo "status: $status"
     if has_flag verbose; then echo "vmid: $id"; fi
+}
+
+run_resume() {
+    load_unlocked_config
+    guest_runs "$guest" || fail "VM $id not running"
+    echo running >"$PROCESSES/$id.state"
 }
 
 run_suspend() {

@@ -32,6 +32,7 @@ pub mod server;
 pub mod state;
 pub mod steps;
 pub mod supervisor;
+pub mod upgrades;
 mod verdict;
 pub mod wait;
 

@@ -60,5 +60,12 @@ repairs: {enabled: true, chosenConfig: 0123456789ab, keepLost: [a], keepCurrent:
 acceptedRisks: [SingleLink]
 acceptedProblems: [{code: NodeCrashed, node: n1, at: "2026-01-01T00:00:00Z"}]
 acceptedUses: [/etc/fstab]
+maintenanceRun:
+  generation: 2
+  kind: Upgrade
+  nodes: [n1]
+  options: {allowQuorumLoss: true, allowRestart: true, allowShutdown: true, ignoreCeph: true,
+    noHa: true, noMigration: true, noNoout: true, withLocalDisks: true}
+  timeoutSeconds: 600
 fileHistory: {enabled: false, maxAgeDays: 7, maxSizeMiB: 64}
 outsideCopy: {enabled: true, storage: nas, recipient: age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq, keepDaily: 7}

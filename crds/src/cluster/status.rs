@@ -97,6 +97,9 @@ pub struct PveClusterStatus {
     /// The permission for one node to go down, which the annotation `pvecm.io/maintenance=NODE` requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance: Option<crate::maintenance::Maintenance>,
+    /// The present or the last upgrade or rolling reboot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance_run: Option<Box<pvecm_core::rollout::maintenance::run::Run>>,
     /// The address of the web page, from the operator's `--page-url`. Notifications link to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]

@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt as _;
 use pvecm_core::ids::HostName;
+use pvecm_core::rollout::maintenance::orders::Work;
 use pvecm_core::situation::Situation;
 use pvecm_core::situation::observed::ObservedCluster;
 use pvecm_core::situation::removed_nodes::was_dead;
 
 use super::health::notifications;
 use super::limits::stated_limits;
+use super::maintenance_run::work_by_host;
 use crate::change::StageResult;
 use crate::cluster::PveCluster;
 use crate::host::{AppliedStage, HostCluster, MissedRollback, PveHost};
@@ -27,6 +29,8 @@ pub struct Claims<'a> {
     missed_rollbacks: BTreeMap<String, MissedRollback>,
     /// The host in maintenance, and its tasks.
     maintenance: Option<(String, Option<MaintenanceTask>, CephTask)>,
+    /// By the name of the host. Empty without a maintenance.
+    work: BTreeMap<String, Work>,
     /// The rows of the table of trials that have a failure.
     failing_rows: Vec<TrialRow>,
     observed: &'a ObservedCluster,
@@ -56,6 +60,7 @@ impl<'a> Claims<'a> {
             notifications: notifications(cluster),
             maintenance: None,
             maintenance_ceph: None,
+            maintenance_work: None,
             file_history: cluster.spec.file_history,
             outside_copy: copy.filter(|copy| !copy.is_ended()).map(OutsideCopy::on_nodes),
             ends_outside_copy: copy.is_some_and(OutsideCopy::is_ended),
@@ -74,6 +79,7 @@ impl<'a> Claims<'a> {
             common,
             missed_rollbacks: hosts.iter().filter_map(missed).collect(),
             maintenance,
+            work: work_by_host(cluster),
             failing_rows: rows.filter(|row| !row.failed.is_empty()).cloned().collect(),
             observed,
         }
@@ -92,6 +98,7 @@ impl<'a> Claims<'a> {
             missed_rollback: self.missed_rollbacks.get(host.as_str()).cloned(),
             maintenance: self.task(host),
             maintenance_ceph: self.ceph_task(host),
+            maintenance_work: self.work.get(host.as_str()).cloned(),
             failed_trials: self.failed_trials(host),
             ..self.common.clone()
         }
@@ -111,6 +118,7 @@ impl<'a> Claims<'a> {
             notifications,
             maintenance,
             maintenance_ceph,
+            maintenance_work,
             file_history,
             outside_copy,
             ends_outside_copy,
@@ -131,6 +139,7 @@ impl<'a> Claims<'a> {
             && *ends_outside_copy == common.ends_outside_copy
             && *maintenance == self.task(host)
             && *maintenance_ceph == self.ceph_task(host)
+            && maintenance_work.as_ref() == self.work.get(host.as_str())
             && *removed_as_dead == self.was_dead(host)
             && missed_rollback.as_ref() == self.missed_rollbacks.get(host.as_str())
     }

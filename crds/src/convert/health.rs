@@ -10,6 +10,7 @@ use pvecm_core::ids::{LinkNumber, NodeId};
 use pvecm_core::net::link_quality::Large;
 use pvecm_core::pve::tasks::LongTask;
 use pvecm_core::reason::{self as advice, Means, STEP};
+use pvecm_core::rollout::maintenance::run::Run;
 
 use super::file_history::{database_to_core, lost_write_to_core, offer_to_core, removal_to_core};
 use super::guest_table::{guest_report, ids_to_core};
@@ -233,11 +234,13 @@ impl PveCluster {
     pub fn maintenance_problem(&self, now: Timestamp) -> Option<health::Problem> {
         let held = self.maintenance()?;
         let node = &held.node;
-        let end = format!("maintenance end --in {} -n {}", self.name_any(), self.namespace()?);
+        let end = self.maintenance_command("end");
         let subject = Subject { node: Some(node.clone()), ..Subject::default() };
         let problem = |headline| health::Problem::new(Code::MaintenanceTooLong, subject, headline);
         if held.state != MaintenanceState::Overdue {
             self.maintenance_time_left(now).filter(Duration::is_zero)?;
+            let is_of_run = self.maintenance_run().is_some_and(Run::is_under_way);
+            let end = if is_of_run { self.maintenance_command("abort") } else { end };
             let problem = problem(format!("{node} has been in maintenance for more than an hour"))
                 .because("Meanwhile no change starts, and no other node may go down.")
                 .then_use(
@@ -267,6 +270,7 @@ pub(super) fn notifications(cluster: &PveCluster) -> Option<HostNotifications> {
         HostNotifications { delay_seconds, accepted, ..HostNotifications::default() };
     let Some(status) = &cluster.status else { return Some(notifications) };
     notifications.page_url.clone_from(&status.page_url);
+    notifications.announcement = super::maintenance_run::announcement(cluster);
     let is_expected =
         |state| matches!(state, MaintenanceState::Granted | MaintenanceState::Returning);
     let is_too_long = status.problems.iter().any(|it| it.code == Code::MaintenanceTooLong.name());

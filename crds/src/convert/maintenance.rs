@@ -8,16 +8,20 @@ use kube::ResourceExt as _;
 use pvecm_core::health::Code;
 use pvecm_core::rollout::ManagedCluster;
 use pvecm_core::rollout::maintenance as core;
-use pvecm_core::rollout::maintenance::comeback::{self, CephState, Comeback, NodeGuests};
+use pvecm_core::rollout::maintenance::comeback::{self, CephState, NodeGuests};
 use pvecm_core::rollout::maintenance::harm::is_ha_active;
-use pvecm_core::rollout::maintenance::{Answer, Permission, Standing};
+use pvecm_core::rollout::maintenance::moves::GuestWork;
+use pvecm_core::rollout::maintenance::run::{Run, RunRequest, Wishes};
+use pvecm_core::rollout::maintenance::{Answer, NodeFacts, Options, Permission, Standing};
 use pvecm_core::situation::guest_table::GuestTable;
+use serde::de::DeserializeOwned;
 
 use super::guest_table::ids_to_core as ids;
 use crate::cluster::{NodeStatus, PveClusterStatus};
 use crate::maintenance::{
-    ALLOW_SHUTDOWN_ANNOTATION, CephReport, HA_ANNOTATION, IGNORE_CEPH_ANNOTATION, Maintenance,
-    MaintenanceState, NOOUT_ANNOTATION, RunningBefore, WITHOUT_ANNOTATION,
+    ABORT_ANNOTATION, CephReport, Maintenance, MaintenanceState, REMAINING_ANNOTATION,
+    RESUME_ANNOTATION, RETRY_ANNOTATION, RUN_ANNOTATION, RunningBefore, WITHOUT_ANNOTATION,
+    option_annotations,
 };
 use crate::{PveCluster, PveHost, limited};
 
@@ -27,35 +31,82 @@ pub(super) fn maintenance<'a>(
     state: &ManagedCluster,
     host_of: impl Fn(&str) -> Option<&'a PveHost>,
 ) -> core::Maintenance {
+    let run = cluster.maintenance_run();
+    let of_run = run.and_then(|run| Some((run.requested_node()?, run.request.options)));
+    let options = of_run.map_or_else(|| options(cluster), |(_, options)| options);
+    let requested = of_run.map(|(node, _)| node).or_else(|| cluster.maintenance_request());
     let mut maintenance = core::Maintenance {
-        requested: cluster.maintenance_request().map(str::to_owned),
-        moves_ha_guests: !has_value(cluster, HA_ANNOTATION, "false")
-            && is_ha_active(&state.observed),
-        allows_shutdown: has_value(cluster, ALLOW_SHUTDOWN_ANNOTATION, "true"),
+        requested: requested.map(str::to_owned),
+        moves_ha_guests: !options.no_ha && is_ha_active(&state.observed),
+        options,
+        retries: annotation::<u32>(cluster, RETRY_ANNOTATION).map_or(0, i64::from)
+            + run.map_or(0, |run| run.token),
+        run: run.cloned(),
+        wishes: Wishes {
+            of_spec: cluster.spec.maintenance_run.clone(),
+            of_annotation: annotation(cluster, RUN_ANNOTATION),
+            resume: annotation(cluster, RESUME_ANNOTATION),
+            abort: annotation(cluster, ABORT_ANNOTATION),
+            has_other_run: cluster.annotations().contains_key(REMAINING_ANNOTATION),
+        },
         ..core::Maintenance::default()
     };
-    maintenance.comeback.wants_noout = !has_value(cluster, NOOUT_ANNOTATION, "false");
-    let Some(stored) = cluster.maintenance() else { return maintenance };
-    let host = host_of(&stored.node);
-    let ignores_ceph = has_value(cluster, IGNORE_CEPH_ANNOTATION, "true");
-    maintenance.permission = Some(stored.into());
-    maintenance.answer = host.and_then(|host| answer(stored, host, ignores_ceph));
-    let nodes = cluster.status.iter().flat_map(|status| &status.nodes);
-    let present = nodes.filter(|node| node.online || node.absence.is_none());
-    let guests = |name: &String| (name.clone(), host_of(name).map(guests).unwrap_or_default());
-    maintenance.comeback = Comeback {
-        before: stored.before.as_ref().map(Into::into),
-        nodes: present.map(|node| guests(&node.name)).collect(),
-        table: GuestTable::new(&state.observed),
-        ceph: host.and_then(|host| ceph_report(stored, host)).map(|it| ceph(it, ignores_ceph)),
-        wants_noout: maintenance.comeback.wants_noout,
-        waived: cluster.waived_in_maintenance(),
+    let stored = cluster.maintenance();
+    let wishes = &maintenance.wishes;
+    let is_new = |it: &Option<RunRequest>, seen: fn(&Run) -> i64| {
+        it.as_ref().is_some_and(|it| it.generation > run.map_or(0, seen))
     };
+    let has_run = run.is_some_and(|run| !run.has_ended())
+        || is_new(&wishes.of_spec, |run| run.spec_generation)
+        || is_new(&wishes.of_annotation, |run| run.annotation_generation);
+    maintenance.comeback.wants_noout = !options.no_noout;
+    // The table of guests is too expensive for each reconcile of a cluster at rest.
+    if stored.is_none() && !has_run {
+        return maintenance;
+    }
+    let nodes = cluster.status.iter().flat_map(|status| &status.nodes);
+    for node in nodes.filter(|node| node.online || node.absence.is_none()) {
+        let host = host_of(&node.name);
+        maintenance.comeback.nodes.insert(node.name.clone(), host.map(guests).unwrap_or_default());
+        maintenance.nodes.extend(host.and_then(node_facts).map(|it| (node.name.clone(), it)));
+    }
+    maintenance.comeback.table = GuestTable::new(&state.observed);
+    let Some(stored) = stored else { return maintenance };
+    let host = host_of(&stored.node);
+    maintenance.permission = Some(stored.into());
+    maintenance.answer = host.and_then(|host| answer(stored, host, options.ignore_ceph));
+    let comeback = &mut maintenance.comeback;
+    comeback.before = stored.before.as_ref().map(Into::into);
+    comeback.ceph =
+        host.and_then(|host| ceph_report(stored, host)).map(|it| ceph(it, options.ignore_ceph));
+    comeback.waived = cluster.waived_in_maintenance();
     maintenance
 }
 
-fn has_value(cluster: &PveCluster, annotation: &str, value: &str) -> bool {
-    cluster.annotations().get(annotation).is_some_and(|stored| stored == value)
+fn options(cluster: &PveCluster) -> Options {
+    let mut options = Options::default();
+    for (is_on, annotation, value) in option_annotations(&mut options) {
+        *is_on = cluster.annotations().get(annotation).is_some_and(|stored| stored == value);
+    }
+    options
+}
+
+/// The value of an annotation that has JSON.
+fn annotation<T: DeserializeOwned>(cluster: &PveCluster, name: &str) -> Option<T> {
+    serde_json::from_str(cluster.annotations().get(name)?).ok()
+}
+
+/// `None` without a report.
+fn node_facts(host: &PveHost) -> Option<NodeFacts> {
+    let status = host.status.as_ref()?;
+    let health = status.health.as_ref()?;
+    let numbers = health.pve_version.iter().flat_map(|it| it.split(['.', '-', '+', '~']));
+    Some(NodeFacts {
+        work: health.maintenance_work.clone(),
+        version: numbers.map_while(|number| number.parse().ok()).collect(),
+        boot_id: status.boot_id.clone(),
+        runs_server: health.runs_server,
+    })
 }
 
 impl PveCluster {
@@ -75,6 +126,7 @@ impl PveCluster {
         let permission = state.next_permission(standing, now.as_second())?;
         let core::Maintenance { requested, answer, comeback, .. } = &state.maintenance;
         let before = state.maintenance.next_record(&permission, now.as_second());
+        let missing = comeback.missing(&permission);
         let mut next = Maintenance { before: before.map(Into::into), ..permission.into() };
         let stored = self.maintenance().filter(|stored| stored.node == next.node);
         next.sets_noout = match next.state {
@@ -87,8 +139,9 @@ impl PveCluster {
         let Some(stored) = stored.filter(|_| next.before.is_some()) else { return Some(next) };
         let reported = comeback.ceph.as_ref().and_then(|ceph| ceph.noout_osds.as_ref());
         next.noout_osds = reported.unwrap_or(&stored.noout_osds).clone();
-        if stored.is_returning() && next.is_returning() && *answer == Some(Answer::Done) {
-            next.missing = comeback.missing(&next.node).into_iter().take(256).collect();
+        let is_up = matches!(answer, Some(Answer::Done)) || next.is_stuck;
+        if stored.is_returning() && next.is_returning() && is_up {
+            next.missing = missing.into_iter().take(256).collect();
         }
         Some(next)
     }
@@ -153,31 +206,33 @@ impl From<comeback::RunningBefore> for RunningBefore {
 fn answer(stored: &Maintenance, host: &PveHost, ignores_ceph: bool) -> Option<Answer> {
     let reported = host.status.as_ref()?.health.as_ref()?.maintenance.as_ref()?;
     let is_ignored = ignores_ceph && reported.is_ceph_objection();
-    let answer =
-        reported.obstacle.clone().filter(|_| !is_ignored).map_or(Answer::Done, Answer::NotDone);
+    let not_done = if reported.awaits_ha { Answer::AwaitsHa } else { Answer::NotDone };
+    let answer = reported.obstacle.clone().filter(|_| !is_ignored).map_or(Answer::Done, not_done);
     (Some(reported.task) == stored.task()).then_some(answer)
 }
 
 impl From<&Maintenance> for Permission {
-    fn from(
-        Maintenance { node, state, message, moves_ha_guests, since, .. }: &Maintenance,
-    ) -> Self {
-        let node = node.clone();
-        let message = message.clone();
+    fn from(stored: &Maintenance) -> Self {
         Self {
-            node,
-            state: *state,
-            message,
-            moves_ha_guests: *moves_ha_guests,
-            since_secs: since.0.as_second(),
+            node: stored.node.clone(),
+            state: stored.state,
+            message: stored.message.clone(),
+            moves_ha_guests: stored.moves_ha_guests,
+            since_secs: stored.since.0.as_second(),
+            is_stuck: stored.is_stuck,
+            guests: stored.guests.clone().unwrap_or_default(),
         }
     }
 }
 
 impl From<Permission> for Maintenance {
-    fn from(Permission { node, state, message, moves_ha_guests, since_secs }: Permission) -> Self {
+    fn from(permission: Permission) -> Self {
+        let Permission { node, state, message, moves_ha_guests, since_secs, is_stuck, guests } =
+            permission;
         let since = Time(Timestamp::from_second(since_secs).unwrap_or_default());
-        Self { state, message: limited(&message), ..Self::new(&node, moves_ha_guests, since) }
+        let guests = Some(guests).filter(|it| *it != GuestWork::default());
+        let message = limited(&message);
+        Self { state, message, is_stuck, guests, ..Self::new(&node, moves_ha_guests, since) }
     }
 }
 
@@ -186,7 +241,10 @@ impl From<&PveClusterStatus> for Standing {
         let members = status.nodes.iter().filter(|node| node.node_id.is_some());
         // Nodes are often rebooted while HA is stopped, or while a rebuild holds the guests.
         let faults = status.problems.iter().filter(|problem| {
-            problem.is_fault() && !Code::named(&problem.code).is_suspended_protection()
+            let code = Code::named(&problem.code);
+            problem.is_fault()
+                && !code.is_suspended_protection()
+                && code != Code::MaintenanceStopped
         });
         let votes = status.quorum.as_ref().map(|quorum| core::Votes {
             present: quorum.present,

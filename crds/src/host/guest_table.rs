@@ -85,8 +85,9 @@ pub struct NodeGuests {
 pub struct GuestNeed {
     /// `Lock`: a lock that no task holds. `StrictRule`, `PreferenceRule` and `SeparationRule`: a rule
     /// of HA. `Storage` and `Mapping`: one that only `nodes` have. `LocalDisk`: a local storage, with
-    /// replicas on `nodes`. `Bridge`. `LocalResource`: a device or a file of the node. `Unknown`: any
-    /// need that is not listed, or not understood.
+    /// replicas on `nodes`. `Bridge`. `LocalResource`: a device or a file of the node.
+    /// `NoLiveMigration`: a device that prevents that. `HostProcessor`: the CPU type `host` or `max`.
+    /// `Unknown`: any need that is not listed, or not understood.
     pub kind: NeedKind,
     /// Its name. For `Unknown`, the reason.
     #[schemars(length(max = 256))]

@@ -42,6 +42,9 @@ pub struct HostHealth {
     /// Ceph during this node's maintenance. Absent on a node without Ceph.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance_ceph: Option<crate::maintenance::CephReport>,
+    /// The answer to `status.cluster.maintenanceWork`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance_work: Option<pvecm_core::rollout::maintenance::orders::WorkReport>,
     /// The changes to /etc/pve that a merge of databases has undone, with the guests first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
@@ -263,6 +266,9 @@ pub struct HostNotifications {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512))]
     pub page_url: Option<String>,
+    /// The result of the last upgrade or rolling reboot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub announcement: Option<pvecm_core::health::notify::Announcement>,
 }
 
 /// When a guest's configuration was written.

@@ -283,6 +283,9 @@ pub struct HostCluster {
     /// Present throughout this node's maintenance. Without it, the agent clears the flags that it has set in Ceph.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maintenance_ceph: Option<crate::maintenance::CephTask>,
+    /// Present on all nodes while one is in maintenance, or a run is at work.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance_work: Option<pvecm_core::rollout::maintenance::orders::Work>,
     /// The cluster's `spec.fileHistory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_history: Option<crate::file_history::FileHistory>,

@@ -32,6 +32,7 @@ impl PveClusterSpec {
             accepted_risks: Vec::new(),
             accepted_problems: Vec::new(),
             accepted_uses: Vec::new(),
+            maintenance_run: None,
             file_history: None,
             outside_copy: None,
         }

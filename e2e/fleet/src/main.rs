@@ -1,6 +1,6 @@
 //! `pvecm-fleet`, the binary behind `cargo xtask bench fleet`, `cargo xtask bench live`
-//! ([`live`]), `cargo xtask bench history` ([`history`]), `cargo xtask bench idle` ([`idle`]) and
-//! `cargo xtask bench copy`.
+//! ([`live`]), `cargo xtask bench history` ([`history`]), `cargo xtask bench idle` ([`idle`]),
+//! `cargo xtask bench copy` and `cargo xtask bench upgrade`.
 //!
 //! `fleet` measures the memory and CPU use of the operator and the agent, with one cluster and with
 //! a hundred.
@@ -19,6 +19,7 @@ mod outside_copy;
 mod process;
 mod release_operator;
 mod single_cluster;
+mod upgrade;
 
 use anyhow::{Result, ensure};
 use clap::Parser;
@@ -37,6 +38,8 @@ enum Benchmark {
     Copy(history::Args),
     /// Measures the idle server and an idle agent, by the number of hosts.
     Idle(idle::Args),
+    /// Times an upgrade of three nodes, beside a bare script and the order of Proxmox's guide.
+    Upgrade(upgrade::Args),
 }
 
 /// The options of `fleet`.
@@ -79,6 +82,7 @@ fn main() -> Result<()> {
         Benchmark::History(args) => history::measure(&args),
         Benchmark::Idle(args) => idle::measure(&args),
         Benchmark::Copy(args) => outside_copy::measure(&args),
+        Benchmark::Upgrade(args) => upgrade::measure(&args),
     }
 }
 

@@ -1,8 +1,10 @@
 //! The permission for one node to go down. The administrator's command is a file that the test answers.
 
 mod comeback;
+mod failures;
 mod real_ceph;
 mod site;
+mod upgrade;
 
 use std::fs;
 use std::path::{Path, PathBuf};

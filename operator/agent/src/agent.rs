@@ -26,6 +26,7 @@ use crate::components::env::Env;
 use crate::components::execute::executor::{Executor, JobResult};
 use crate::components::host_files::HostFiles;
 use crate::components::memory::Memory;
+use crate::components::monitor::maintenance_work;
 use crate::components::monitor::{Monitors, cluster_log, links_connected};
 use crate::components::notify::Notifications;
 use crate::components::qnetd::Qnetd;
@@ -195,7 +196,13 @@ impl Agent {
 
     /// The time between two polls.
     fn pause(&self) -> Duration {
-        if self.executor.is_busy() || self.env.silence.is_recent() { BUSY } else { REST }
+        if self.executor.is_busy() || self.env.silence.is_recent() {
+            BUSY
+        } else if self.env.api.cluster().is_some_and(|claim| claim.maintenance_work.is_some()) {
+            maintenance_work::INTERVAL
+        } else {
+            REST
+        }
     }
 
     /// Observes the host for the first time, and resumes an interrupted stage.

@@ -99,6 +99,13 @@ fn reachable_node<'a>(
     let host = server.endpoints.first().map_or("an invalid address", |(host, _)| host.as_str());
     if server.is_replaceable && !server.answers() {
         let node = server.node.as_ref().map(|(name, _)| format!(" on {name}")).unwrap_or_default();
+        if server.is_in_maintenance {
+            bail!(
+                "the server{node} is down for the maintenance of its node, which goes on after the \
+                 boot. Run `pvecmctl {typed}` again in some minutes. If the node does not boot, \
+                 `pvecmctl doctor` has the next step"
+            );
+        }
         bail!(
             "the server{node} at {host} does not answer. `pvecmctl doctor` and `pvecmctl files log` \
              work without it. {REPLACEMENT_STEPS}"
@@ -308,10 +315,24 @@ mod tests {
             reachable_node(server, &["status"], "status").unwrap_err().to_string()
         };
         let endpoints = vec![("kube.example".to_owned(), 443)];
-        let outside = error(&Server { endpoints, node: None, is_replaceable: false });
+        let outside = error(&Server {
+            endpoints,
+            node: None,
+            is_replaceable: false,
+            is_in_maintenance: false,
+        });
         assert!(outside.contains("at kube.example is no other node"), "{outside}");
         assert!(outside.contains("`kubectl pvecm status` on your workstation"), "{outside}");
-        let off = error(&Server { endpoints: Vec::new(), node: None, is_replaceable: true });
+        let off = |is_in_maintenance| {
+            error(&Server {
+                endpoints: Vec::new(),
+                node: None,
+                is_replaceable: true,
+                is_in_maintenance,
+            })
+        };
+        assert!(off(true).contains("down for the maintenance") && !off(true).contains("replace"));
+        let off = off(false);
         assert!(off.ends_with(REPLACEMENT_STEPS), "{off}");
     }
 }

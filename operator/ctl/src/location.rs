@@ -11,6 +11,7 @@ use pvecm_core::node::ledger::Ledger;
 use pvecm_crds::bootstrap::{
     BOOTSTRAP_PATH, Bootstrap, SERVER_ADDRESSES_PATH, SERVER_RETIRED_PATH,
 };
+use pvecm_crds::maintenance::EXCUSED_NODE_PATH;
 
 const SERVER_PROGRAM: &str = "/usr/bin/pvecm-server";
 const LEDGER: &str = "/var/lib/pvecm-agent/ledger.json";
@@ -35,6 +36,8 @@ pub struct Server {
     pub node: Option<(String, IpAddr)>,
     /// Whether another node can replace it (ADR 32).
     pub is_replaceable: bool,
+    /// Whether its node has the permission to be down.
+    pub is_in_maintenance: bool,
 }
 
 impl Location {
@@ -62,7 +65,10 @@ impl Location {
         let ledger: Ledger = serde_json::from_slice(&read(LEDGER)).unwrap_or_default();
         let endpoints = bootstrap.endpoints(&moves);
         let node = endpoints.iter().find_map(|(host, _)| node_at(&ledger, host));
-        Ok(Self::Remote(Server { endpoints, node, is_replaceable: bootstrap.has_server_on_node() }))
+        let is_in_maintenance =
+            node.as_ref().is_some_and(|(name, _)| name.as_bytes() == read(EXCUSED_NODE_PATH));
+        let is_replaceable = bootstrap.has_server_on_node();
+        Ok(Self::Remote(Server { endpoints, node, is_replaceable, is_in_maintenance }))
     }
 }
 
@@ -144,6 +150,7 @@ mod tests {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let at = |host: &str| Server {
+            is_in_maintenance: false,
             endpoints: vec![(host.to_owned(), port)],
             node: None,
             is_replaceable: true,

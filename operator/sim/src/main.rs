@@ -41,7 +41,7 @@ struct Args {
     tale: Option<Scenario>,
     /// The optional features: none, or some of ha, qdevice, guests, restarts, typos, delnode,
     /// formation, edits, rescue, imports, repairs, host-edits, moved-link, divergence and
-    /// maintenance, separated by commas. By default the seed chooses.
+    /// maintenance, upgrade, separated by commas. By default the seed chooses.
     #[arg(long, value_parser = Features::named)]
     features: Option<Features>,
     /// Stop at the first seed that violates an invariant.

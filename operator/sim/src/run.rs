@@ -19,6 +19,7 @@ use crate::workload::features::{Feature, Features};
 use crate::workload::spec_edits::{DesiredSpec, JOIN};
 use crate::workload::{
     bad_edits, divergence, host_edits, maintenance, manual_edits, moved_link, repairs, rescue,
+    upgrade,
 };
 
 /// The options of a run.
@@ -289,6 +290,7 @@ async fn settle(shared: &Shared, desired: &mut DesiredSpec) {
     host_edits::play(shared, desired).await;
     moved_link::play(shared, desired).await;
     maintenance::play(shared, desired).await;
+    upgrade::play(shared, desired).await;
     divergence::play(shared, desired).await;
     check_steady_state(shared).await;
 }

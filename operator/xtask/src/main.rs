@@ -157,6 +157,13 @@ enum Subject {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
+    /// Times an upgrade of three nodes, beside a bare script and the order of Proxmox's guide.
+    #[command(disable_help_flag = true)]
+    Upgrade {
+        /// The options of the benchmark. See `cargo xtask bench upgrade --help`.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<String>,
+    },
     /// Times an outside copy of many guests, beside `tar`.
     #[command(disable_help_flag = true)]
     Copy {
@@ -202,6 +209,9 @@ fn main() -> Result<ExitCode> {
         Command::Bench { what: Subject::Live { arguments } } => bench::in_lab("live", &arguments),
         Command::Bench { what: Subject::Idle { arguments } } => bench::in_lab("idle", &arguments),
         Command::Bench { what: Subject::Copy { arguments } } => bench::in_lab("copy", &arguments),
+        Command::Bench { what: Subject::Upgrade { arguments } } => {
+            bench::in_lab("upgrade", &arguments)
+        }
         Command::Bench { what: Subject::History { arguments } } => {
             bench::in_lab("history", &arguments)
         }

@@ -98,7 +98,9 @@ fn have_all_reported(cluster: &PveCluster, hosts: &[&PveHost]) -> bool {
 fn present_state(cluster: &PveCluster, hosts: &[&PveHost], hold: Option<String>) -> ClusterMemory {
     let paused_hosts = hosts.iter().filter(|host| host.spec.paused).map(|host| host.name_any());
     let returning = cluster.maintenance().filter(|it| it.state == MaintenanceState::Returning);
-    let maintained = cluster.maintenance_request().or(returning.map(|it| it.node.as_str()));
+    let of_run = cluster.maintenance_run().and_then(|run| run.requested_node());
+    let requested = of_run.or_else(|| cluster.maintenance_request());
+    let maintained = requested.or(returning.map(|it| it.node.as_str()));
     ClusterMemory {
         cluster_name: cluster.effective_name(),
         uid: cluster.uid().unwrap_or_default(),

@@ -100,6 +100,18 @@ fn after_maintenance_of(minutes: i64) -> Vec<Problem> {
     Vec::from_iter(cluster.maintenance_problem(jiff::Timestamp::from_second(minutes * 60).unwrap()))
 }
 
+/// The problems of a cluster whose upgrade waits for the administrator.
+fn after_stopped_run() -> Vec<Problem> {
+    let run = json!({"request": {"generation": 1, "kind": "Upgrade"}, "state": "Stopped",
+        "step": "Reboot", "message": "n1 is not back from its reboot", "token": 1, "sinceSeconds": 1});
+    let cluster = json!({
+        "metadata": {"name": "prod", "namespace": "pve"},
+        "spec": {"nodes": [{"name": "n1"}]},
+        "status": {"maintenanceRun": run},
+    });
+    Vec::from_iter(serde_json::from_value::<PveCluster>(cluster).unwrap().stopped_run_problem())
+}
+
 /// The problems of three nodes after a removal of n4 that n4 has not confirmed.
 fn after_unconfirmed_removal() -> Vec<Problem> {
     let mut cluster = cluster::Cluster::running(3);
@@ -126,6 +138,8 @@ fn run_all_cases() -> Vec<Outcome> {
     outcomes.push(Outcome { code: Code::ChangeWaiting, text: "prod-7 waits for approval", found });
     let found = after_maintenance_of(60);
     outcomes.push(Outcome { code: Code::MaintenanceTooLong, text: "n1 has been in", found });
+    let found = after_stopped_run();
+    outcomes.push(Outcome { code: Code::MaintenanceStopped, text: "maintenance resume", found });
     let text = "set `spec.rollout.removedSettings: Revert`";
     let found = leftovers::of_token();
     outcomes.push(Outcome { code: Code::SettingLeftover, text, found });

@@ -36,10 +36,13 @@ const ELSEWHERE: [&str; 15] = [
     "sqlite3 ",
 ];
 
-/// `ssh::everyday`, `ssh::repairs`, `host_edits`, `file_history` and `health` run these
+/// `ssh::everyday`, `ssh::repairs`, `host_edits`, `file_history`, `maintenance` and `health` run these
 /// commands, with their own names. They need SSH, a fourth node, a broken cluster, ifupdown2 or a mail server.
-const NEED_MORE: [&str; 14] = [
+const NEED_MORE: [&str; 17] = [
     "pvecmctl accept ",
+    "maintenance abort",
+    "maintenance resume",
+    "maintenance upgrade",
     "pvecmctl manual-edit ",
     "pvecmctl host remove ",
     "pvecmctl uninstall",

@@ -9,8 +9,8 @@ use pvecm_e2e::{Lab, Options, ha};
 use serde_json::{Value, json};
 
 use super::site::{
-    self, DRAIN, REBOOT, install_recorded_ceph, kill_plugin, start_plugin, wait_for_maintenance,
-    wait_for_plan, with_reboots,
+    self, DRAIN, REBOOT, add_shared_guest, install_recorded_ceph, kill_plugin, require_running,
+    start_plugin, wait_for_maintenance, wait_for_plan, with_reboots,
 };
 use crate::health::crash;
 use crate::ssh::workstation::expect;
@@ -25,6 +25,9 @@ fn a_run_stops_for_a_guest_or_an_osd_and_is_resumed() -> Result<()> {
             .sh(&format!("qm create {vm} --memory 32 --onboot {onboot}; qm start {vm}"))?;
         lab.host(node)?.sh(&start_container(vm + 1, "hostname: db"))?;
     }
+    add_shared_guest(&lab.host("n1")?, 110, "")?;
+    let reboot = || expect(&lab, "maintenance reboot --nodes n1 --yes", 0, &["is done"]).map(drop);
+    ensure!(with_reboots(&lab, Duration::ZERO, reboot)? == ["n1"]);
     a_skipped_guest_stops_the_run_before_the_command(&lab)?;
     the_last_node_is_awaited_with_its_guest_and_its_osd(&lab)
 }
@@ -40,19 +43,17 @@ fn a_skipped_guest_stops_the_run_before_the_command(lab: &Lab) -> Result<()> {
     )?;
     lab.host("w1")?.sh("test ! -e ran-on-n2")?;
     lab.host("n2")?.sh("qm unlock 100")?;
-    let resumed =
-        expect(lab, &format!("maintenance each --resume --nodes n2 {each}"), 0, &["are done"])?;
-    ensure!(!resumed.contains("Still off"), "{resumed}");
+    expect(lab, &format!("maintenance each --resume --nodes n2 {each}"), 0, &["are done"])?;
     lab.host("w1")?.sh("test -e ran-on-n2")?;
-    lab.host("n3")?.sh("qm status 100 | grep running; pct status 101 | grep running").map(drop)
+    require_running(lab, &[("n1", "110"), ("n2", "100 101"), ("n3", "103 104")])
 }
 
 fn the_last_node_is_awaited_with_its_guest_and_its_osd(lab: &Lab) -> Result<()> {
     let n3 = lab.host("n3")?;
     let reboot = format!("--allow-shutdown {REBOOT}");
-    wait_for_plan(lab, &reboot, "n3: guests 100, 101, 104 would stay off")?;
+    wait_for_plan(lab, &reboot, "n3: a reboot shuts down guest 104")?;
     for refused in [&format!("each {REBOOT}"), "begin n3"] {
-        expect(lab, &format!("maintenance {refused}"), 1, &["n3 runs guests", "--allow-shutdown"])?;
+        expect(lab, &format!("maintenance {refused}"), 1, &["n3 runs guest", "--allow-shutdown"])?;
     }
     n3.sh("systemctl disable ceph-osd@2; sed -i '1i lock: migrate' /etc/pve/qemu-server/103.conf")?;
     let rebooted = with_reboots(lab, Duration::ZERO, || {
@@ -64,15 +65,15 @@ fn the_last_node_is_awaited_with_its_guest_and_its_osd(lab: &Lab) -> Result<()> 
     excuse_kills(lab.state(), &n3)?;
     kill_plugin(lab)?;
     n3.sh("test -e ceph/noout")?;
-    let named = ["guest 103 does not run, and Ceph's osd.2 is not up", "--without 103,osd.2"];
-    expect(lab, &format!("maintenance each --resume --timeout 3s {reboot}"), 1, &named)?;
+    let named = ["start of guest 103 on n3 has failed", "qm unlock 103", "--without 103,osd.2"];
+    expect(lab, &format!("maintenance each --resume {reboot}"), 1, &named)?;
     for node in ["n1", "n3"] {
         expect(lab, &format!("maintenance begin {node}"), 1, &["n3 is not back"])?;
     }
-    n3.sh("systemctl start ceph-osd@2; qm unlock 103; qm start 103")?;
-    let start = "pvenode startall --force 1 --vms 100,101,104";
-    expect(lab, &format!("maintenance each --resume {reboot}"), 0, &["are done", "On n3", start])?;
-    n3.sh(&format!("test ! -e ceph/noout; {start}; pct status 104 | grep running")).map(drop)
+    n3.sh("systemctl start ceph-osd@2; qm unlock 103")?;
+    expect(lab, &format!("maintenance each --resume {reboot}"), 0, &["are done"])?;
+    n3.sh("test ! -e ceph/noout")?;
+    require_running(lab, &[("n3", "103 104")])
 }
 
 #[test]
@@ -96,7 +97,7 @@ fn kubectl_gets_the_same_checks_and_the_plan_names_what_ha_cannot_move() -> Resu
     wait_for_maintenance(&lab, "state", &json!("Refused"))?;
     annotate(&["pvecm.io/maintenance-allow-shutdown=true"])?;
     wait_for_maintenance(&lab, "state", &json!("Granted"))?;
-    n3.sh("test -e ceph/noout; systemctl stop ceph-osd@2; qm stop 103")?;
+    n3.sh("test -e ceph/noout; systemctl stop ceph-osd@2; qm stop 103; sed -i '1i lock: backup' /etc/pve/qemu-server/103.conf")?;
     annotate(&["pvecm.io/maintenance-", "pvecm.io/maintenance-allow-shutdown-"])?;
     wait_for_maintenance(&lab, "missing", &json!(["103", "osd.2"]))?;
     annotate(&["pvecm.io/maintenance-without=103"])?;
@@ -117,7 +118,7 @@ fn kubectl_gets_the_same_checks_and_the_plan_names_what_ha_cannot_move() -> Resu
     let rule = "guest 200, because the HA rule pin allows only n2";
     let disk = "guest 201, because a disk is on the local storage local";
     for why in [rule, disk, "guest 202, because n1 lacks the bridge vmbr7"] {
-        wait_for_plan(&lab, &format!("--allow-shutdown {REBOOT}"), why)?;
+        wait_for_plan(&lab, &format!("{DRAIN} {REBOOT}"), why)?;
     }
     expect(&lab, "maintenance begin n2", 1, &["n2 must not go down", rule])?;
     expect(&lab, &format!("maintenance each --nodes n2 {REBOOT}"), 1, &[rule, "--no-ha"])?;
@@ -145,7 +146,7 @@ fn a_backup_is_not_aborted_and_the_guests_of_ha_return() -> Result<()> {
         with_reboots(&lab, Duration::ZERO, || expect(&lab, &each, 0, &["are done"]).map(drop))?;
     ensure!(rebooted == ["n2"], "{rebooted:?}");
     n2.sh("grep ':vzdump:100:.* OK' /var/log/pve/tasks/index; qm status 200 | grep running")?;
-    lab.host("n3")?.sh("qm status 100 | grep running").map(drop)
+    require_running(&lab, &[("n2", "100 200")])
 }
 
 #[test]

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use pvecm_e2e::{Lab, Options, wait_until};
+use pvecm_e2e::{Lab, Options, upgrades, wait_until};
 use serde_json::{Value, json};
 
 use super::site::{
-    self, DRAIN, REBOOT, SOON, copy_ceph_file, kill_plugin, start_plugin, wait_for_maintenance,
-    with_reboots,
+    self, REBOOT, SOON, add_shared_guest, copy_ceph_file, kill_plugin, start_plugin,
+    wait_for_maintenance, with_reboots,
 };
 use crate::ssh::workstation::expect;
 use crate::support::{HOSTS, condition, now_ms, wait_for, wait_ready};
@@ -112,19 +112,21 @@ fn reboot_manually(lab: &Lab) -> Result<()> {
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
-fn three_nodes_are_drained_and_rebooted_while_a_client_writes() -> Result<()> {
+fn three_nodes_are_upgraded_and_rebooted_while_a_client_writes() -> Result<()> {
     let lab = up("ceph-rolling")?;
     let began = now_ms();
     reboot_manually(&lab)?;
     let manual_ms = longest_pause_ms(&lab, began)?;
     wait_ready(&lab, SOON)?;
-    lab.host("n1")?.sh("qm create 100; qm start 100")?;
+    add_shared_guest(&lab.host("n1")?, 100, "")?;
+    for name in HOSTS {
+        upgrades::install(&lab.host(name)?)?;
+        upgrades::offer(&lab.host(name)?, 2, upgrades::ASKS_FOR_REBOOT)?;
+    }
     let before = marked_out(&lab)?;
     let began = now_ms();
-    let each = format!("maintenance each --timeout 5m {DRAIN} {REBOOT}");
-    let flags =
-        ["noout is set on osd.0", "noout is set on osd.1", "noout is set on osd.2", "are done"];
-    let rebooted = with_reboots(&lab, DOWNTIME, || expect(&lab, &each, 0, &flags).map(drop))?;
+    let upgrade = || expect(&lab, "maintenance upgrade --yes", 0, &["is done"]).map(drop);
+    let rebooted = with_reboots(&lab, DOWNTIME, upgrade)?;
     let own_ms = longest_pause_ms(&lab, began)?;
     println!("longest pause of the client: {own_ms} ms; with the manual procedure: {manual_ms} ms");
     ensure!(rebooted == HOSTS, "{rebooted:?}");

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, ensure};
 use pvecm_e2e::{Host, Lab, Options, wait_until};
 use serde_json::{Value, json};
 
@@ -83,6 +83,26 @@ pub fn wait_for_plan(lab: &Lab, arguments: &str, phrase: &str) -> Result<()> {
         "w1",
         &format!("kubectl-pvecm maintenance each --dry-run {arguments} | grep \"{phrase}\""),
     )
+}
+
+/// Starts a virtual machine whose disk is on a shared storage.
+pub fn add_shared_guest(host: &Host<'_>, id: u32, options: &str) -> Result<()> {
+    let script = format!(
+        "grep -qs nas /etc/pve/storage.cfg || printf '\\ndir: nas\\n\\tpath /mnt/nas\\n\\tshared 1\\n' >> /etc/pve/storage.cfg
+         qm create {id} --memory 32 --scsi0 nas:1 {options}; qm set {id} --delete net0; qm start {id}"
+    );
+    host.sh(&script).map(drop)
+}
+
+/// Fails unless each node has a process for exactly these guests.
+pub fn require_running(lab: &Lab, expected: &[(&str, &str)]) -> Result<()> {
+    const RUNNING: &str = "for file in /run/qemu-server/*.pid /run/lxc/*.pid; do
+        if test -s $file && test -d /proc/$(cat $file); then basename $file .pid; fi; done | xargs";
+    for (name, ids) in expected {
+        let running = lab.host(name)?.sh(RUNNING)?;
+        ensure!(running.trim() == *ids, "{name} runs `{}`, and not `{ids}`", running.trim());
+    }
+    Ok(())
 }
 
 /// Copies a file of e2e/ceph to a host.

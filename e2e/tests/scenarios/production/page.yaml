@@ -96,6 +96,25 @@
   - {press: BeginMaintenance, within: "[id='node/n2']", choose: ["[name=allow-shutdown]"], says: [Done, n2 may go down]}
   - {press: EndMaintenance, says: [Done, The maintenance of n2 has ended]}
 
+- name: upgrade-and-reboot
+  members: *three
+  do:
+  - {on: [n1, n2, n3], sh: "mv /etc/apt/sources.list /root/sources.list"}
+  - {press: Upgrade, says: [Done, "n3: up to date"]}
+  - {on: [n1, n2, n3], sh: "mv /root/sources.list /etc/apt/sources.list"}
+  - {on: [n3], sh: touch /etc/network/interfaces.new}
+  - {press: Reboot, says: [was refused, interfaces.new]}
+  - {on: [n3], sh: rm /etc/network/interfaces.new}
+  - on: [desk]
+    sh: >-
+      kubectl patch pvecluster three-nodes --type merge --patch
+      '{"spec": {"maintenanceRun": {"generation": 1, "kind": "Reboot", "nodes": ["n3"], "options": {"allowShutdown": true}}}}'
+  - {on: [desk], until: pvecmctl status | grep 'waits for approval'}
+  - {on: [n3], sh: touch /etc/network/interfaces.new}
+  - {press: ResumeRun, within: "#rolling", says: [has stopped, interfaces.new]}
+  - {on: [n3], sh: rm /etc/network/interfaces.new}
+  - {press: AbortRun, within: "#faults", says: [Done, was aborted]}
+
 - name: declare-a-node-away
   members: [n1, n3]
   do:

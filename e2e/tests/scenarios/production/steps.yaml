@@ -293,16 +293,27 @@
   - {run: host back mail1, says: [mail1 is no longer declared]}
   - {run: hosts, says: [mail1 (n2)]}
 
+# A container would have to stop. The scenarios `maintenance::` have the runs that start.
+- name: maintenance-refused
+  short: true
+  do:
+  - {run: "maintenance each --yes -- ssh root@{address} reboot", exit: 1, says: [no command was run, runs guest 202]}
+  - {run: maintenance reboot --yes, exit: 1, says: [was refused, runs guest 202]}
+  - {on: [n1], sh: "echo 'deb copy:/srv/missing ./' > /etc/apt/sources.list.d/missing.list"}
+  - {run: maintenance upgrade --yes, exit: 1, says: [was refused, the check of n1 has failed]}
+  - {on: [n1], sh: rm /etc/apt/sources.list.d/missing.list}
+  - {run: maintenance resume, exit: 1, says: [no upgrade or rolling reboot is open]}
+  - {run: maintenance abort, exit: 1, says: [no run is open]}
+
 - name: maintenance
   short: true
   interrupts: [n3]
   do:
-  - {run: "maintenance each --dry-run -- ssh root@{address} reboot", exit: 1, says: ["n3 ssh root@10.49.0.3 reboot", "301"]}
-  - {run: "maintenance each --yes -- ssh root@{address} reboot", exit: 1, says: [no command was run, n3 runs guest 301]}
-  - {run: maintenance begin n3, exit: 1, says: [n3 runs guest 301]}
-  - run: maintenance begin n3 --allow-shutdown
+  - {run: "maintenance each --dry-run --nodes n3 -- ssh root@{address} reboot", says: ["n3 ssh root@10.49.0.3 reboot", "301"]}
+  - {run: maintenance begin n3, says: [moved guest 301]}
   - {on: [n3], sh: systemctl --no-block reboot}
   - {run: maintenance end, reboots: [n3]}
+  - {on: [n3], sh: qm status 301 | grep running}
 
 # Like all other output, this is checked for the words of wording.rs.
 - name: read
@@ -335,7 +346,7 @@
   do:
   - start: maintenance each --yes --allow-shutdown -- ssh root@{address} reboot
     reboots: [n2, n3, n4, n1]
-  - {on: [desk], until: "kubectl get pvecluster -o yaml > now.yaml && ! grep -E 'pvecm.io/maintenance|^ *maintenance:' now.yaml"}
+  - {on: [desk], until: "kubectl get pvecluster -o yaml > now.yaml && ! grep -E 'pvecm.io/maintenance(-remaining)?:|^ *maintenance:' now.yaml"}
 
 # The rule that covers both networks must not hide that `local_network` covers only the old one.
 - name: network-move-with-an-alias

@@ -46,6 +46,9 @@ _pvecm__agent() {
             pvecm__agent,observe)
                 cmd="pvecm__agent__subcmd__observe"
                 ;;
+            pvecm__agent,order)
+                cmd="pvecm__agent__subcmd__order"
+                ;;
             pvecm__agent,run)
                 cmd="pvecm__agent__subcmd__run"
                 ;;
@@ -171,6 +174,9 @@ _pvecm__agent() {
                 ;;
             pvecm__agent__subcmd__help,observe)
                 cmd="pvecm__agent__subcmd__help__subcmd__observe"
+                ;;
+            pvecm__agent__subcmd__help,order)
+                cmd="pvecm__agent__subcmd__help__subcmd__order"
                 ;;
             pvecm__agent__subcmd__help,run)
                 cmd="pvecm__agent__subcmd__help__subcmd__run"
@@ -305,7 +311,7 @@ _pvecm__agent() {
 
     case "${cmd}" in
         pvecm__agent)
-            opts="-h -V --json --help --version run gate enrol host-edits host-files files copy doctor notify try observe help"
+            opts="-h -V --json --help --version run gate enrol host-edits host-files files copy doctor notify try order observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -881,7 +887,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__help)
-            opts="run gate enrol host-edits host-files files copy doctor notify try observe help"
+            opts="run gate enrol host-edits host-files files copy doctor notify try order observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1314,6 +1320,20 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__agent__subcmd__help__subcmd__order)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__agent__subcmd__help__subcmd__run)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
@@ -1674,6 +1694,20 @@ _pvecm__agent() {
             ;;
         pvecm__agent__subcmd__observe)
             opts="-h --once --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__order)
+            opts="-h --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -91,6 +91,7 @@ impl RealDisk {
             | DiskFile::HistorySettings
             | DiskFile::ClusterMemory
             | DiskFile::Noout
+            | DiskFile::KeptOff
             | DiskFile::Protections => 0o600,
         };
         (Path::new(file.path()), mode)

@@ -104,14 +104,14 @@ impl RealGuests {
         Ok(process.filter(|_| is_own))
     }
 
-    /// The types of the running tasks that may lock a guest.
-    fn tasks(&self) -> io::Result<Vec<String>> {
+    /// The types of the running tasks that may lock a guest, each with its guest.
+    fn tasks(&self) -> io::Result<Vec<(String, Option<u32>)>> {
         let active = read_optional(&self.root.join(TASK_LISTS[2]))?.unwrap_or_default();
         let active = String::from_utf8_lossy(&active);
         // The line of a killed task stays until another task begins.
         let unfinished = active.lines().filter_map(unfinished_task);
-        let running = unfinished.filter(|(pid, _)| !matches!(self.process(*pid), Ok(None)));
-        Ok(running.map(|(_, kind)| kind.to_owned()).collect())
+        let running = unfinished.filter(|(pid, ..)| !matches!(self.process(*pid), Ok(None)));
+        Ok(running.map(|(_, kind, guest)| (kind.to_owned(), guest)).collect())
     }
 
     /// The monitor of each running container listens on an abstract socket that is named after it.
@@ -140,12 +140,12 @@ fn destruction(line: &str) -> Option<(u32, i64)> {
     Some((id.parse().ok()?, i64::from_str_radix(started, 16).ok()?)).filter(|_| has_succeeded)
 }
 
-/// The process and the type of a task that may lock a guest, unless the line has the task's end.
-fn unfinished_task(line: &str) -> Option<(u32, &str)> {
+/// The process, the type and the guest of a task that may lock a guest, unless the line has the task's end.
+fn unfinished_task(line: &str) -> Option<(u32, &str, Option<u32>)> {
     let fields: Vec<&str> = line.splitn(8, ':').collect();
-    let [_, _, pid, _, _, kind, _, rest] = fields[..] else { return None };
+    let [_, _, pid, _, _, kind, id, rest] = fields[..] else { return None };
     let is_open = rest.split_whitespace().count() <= 2 && !CONSOLES.contains(&kind);
-    Some((u32::from_str_radix(pid, 16).ok()?, kind)).filter(|_| is_open)
+    Some((u32::from_str_radix(pid, 16).ok()?, kind, id.parse().ok())).filter(|_| is_open)
 }
 
 /// The names one level below `blockstat:` in the output of `qm status --verbose`. They come from QEMU.
@@ -199,7 +199,15 @@ impl Guests for RealGuests {
     }
 
     fn running_tasks(&self) -> Vec<String> {
-        self.tasks().unwrap_or_default()
+        self.tasks().unwrap_or_default().into_iter().map(|(kind, _)| kind).collect()
+    }
+
+    fn runs_task_for(&self, guest: u32) -> bool {
+        !self.tasks().is_ok_and(|tasks| tasks.iter().all(|(_, id)| *id != Some(guest)))
+    }
+
+    fn run_on_node(&self, line: &str, node: &str, address: Option<IpAddr>) -> io::Result<String> {
+        command::long_output(self.shell(node, address, line)).map_err(refusal)
     }
 
     fn set_guest(&self, set: &SetCommand, address: Option<IpAddr>) -> io::Result<()> {
@@ -213,9 +221,7 @@ impl Guests for RealGuests {
         node: &str,
         address: Option<IpAddr>,
     ) -> io::Result<BTreeSet<String>> {
-        let script = format!("qm status {guest} --verbose");
-        let status = command::long_output(self.shell(node, address, &script)).map_err(refusal)?;
-        Ok(drives_in(&status))
+        Ok(drives_in(&self.run_on_node(&format!("qm status {guest} --verbose"), node, address)?))
     }
 
     fn list_volumes(

@@ -6,6 +6,7 @@ mod atomic_file;
 mod authority;
 mod boot_log;
 mod boot_query;
+mod capacity;
 mod ceph;
 mod certificates;
 mod cluster_file;
@@ -30,6 +31,7 @@ mod notes;
 mod notification_queue;
 mod notifier;
 mod nss;
+mod orders;
 mod pmxcfs;
 mod qnetd;
 mod recycled_connection;
@@ -61,6 +63,7 @@ pub use corosync::{RealCorosync, watch};
 pub use disk::RealDisk;
 pub use ha::HaManager;
 pub use network::Interfaces;
+pub use orders::{KILLED, OrderFiles};
 pub use pmxcfs::RealPmxcfs;
 pub use qnetd::Qnetd;
 pub use services::Systemd;
@@ -85,6 +88,7 @@ impl Host {
             history: Arc::new(file_history::RealFileHistory::new(files.clone())),
             ha: Arc::new(HaManager::new("/etc/pve", HostName::Current)),
             ceph: Arc::new(ceph::RealCeph),
+            orders: Arc::new(orders::RealOrders),
             disk: Arc::new(RealDisk),
             services: Arc::new(Systemd),
             inspector: Arc::new(inspector::RealInspector::new(files.clone())),

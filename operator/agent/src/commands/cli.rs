@@ -24,7 +24,7 @@ use crate::base::detached::{self, Answer};
 use crate::base::watchdog::{LoopHeartbeat, supervise};
 use crate::base::{memory, systemd};
 use crate::commands::enrol::Enrol;
-use crate::commands::{boot_check, copy, doctor, files, host_edits, host_files, notify};
+use crate::commands::{boot_check, copy, doctor, files, host_edits, host_files, notify, order};
 use crate::components::status::build::status;
 use crate::host::encryption::SealingKey;
 use crate::host::identity::{Identity, Installed};
@@ -95,6 +95,12 @@ enum Command {
         #[arg(long)]
         login: bool,
     },
+    /// Carry out an order of a maintenance. The agent runs this.
+    #[command(hide = true)]
+    Order {
+        /// The order's ID.
+        id: String,
+    },
     /// Print what the agent sees of this host, as YAML.
     #[command(after_help = "Example: pvecmctl observe --once")]
     Observe {
@@ -146,6 +152,7 @@ impl Cli {
             Command::Try { node, address, login } => {
                 block_on(async { try_node(node.as_str(), address, login) })
             }
+            Command::Order { id } => block_on(order::run(&id)),
             Command::Gate { bootstrap } => block_on(boot_check::run(&bootstrap)),
             Command::Run(run) => block_on(serve(run)),
         }

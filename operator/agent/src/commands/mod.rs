@@ -9,3 +9,4 @@ pub(crate) mod files;
 pub(crate) mod host_edits;
 pub mod host_files;
 mod notify;
+mod order;

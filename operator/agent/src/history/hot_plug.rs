@@ -7,7 +7,6 @@ use std::net::IpAddr;
 
 use pvecm_core::pve::history::guest::{Adjustment, Change};
 use pvecm_core::pve::history::paths::node_of;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use super::error::HistoryError;
 use super::guests::GuestIndex;
@@ -106,13 +105,12 @@ fn names(changes: &[&Change]) -> Vec<String> {
 fn set_command(guest: u32, place: &str, adjustment: &Adjustment) -> SetCommand {
     // `qm set` reads the value of `sshkeys` from a file. The keys wait for a start in any case.
     let pending = adjustment.changes.iter().filter(|it| it.is_pending && it.name != "sshkeys");
-    let file = digest(&SHA1_FOR_LEGACY_USE_ONLY, adjustment.config.text().as_bytes());
     SetCommand {
         guest,
         node: node_of(place).unwrap_or_default().to_owned(),
         is_container: place.ends_with(&format!("/lxc/{guest}.conf")),
         values: pending.map(|change| (change.name.clone(), change.restored.clone())).collect(),
-        digest: file.as_ref().iter().fold(String::new(), |hex, byte| format!("{hex}{byte:02x}")),
+        digest: SetCommand::digest_of(&adjustment.config),
     }
 }
 

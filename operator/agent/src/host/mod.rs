@@ -16,6 +16,7 @@ pub mod inventory;
 pub(crate) mod job;
 pub mod ledger_file;
 pub(crate) mod link_evidence;
+pub(crate) mod maintenance;
 pub(crate) mod no_server;
 pub mod observe;
 pub(crate) mod operations;

@@ -29,6 +29,8 @@ pub enum DiskFile {
     ClusterMemory,
     /// /var/lib/pvecm-agent/noout.json, mode 0600: the OSDs on which the agent has set `noout`.
     Noout,
+    /// /var/lib/pvecm-agent/kept-off.json, mode 0600: the guests whose `onboot` the agent has switched off.
+    KeptOff,
     /// /var/lib/pvecm-agent/protections.json, mode 0600: what a removed host's new /etc/pve is to get.
     Protections,
 }
@@ -47,6 +49,7 @@ impl DiskFile {
             Self::HistorySettings => "/var/lib/pvecm-agent/history.json",
             Self::ClusterMemory => "/var/lib/pvecm-agent/memory.json",
             Self::Noout => "/var/lib/pvecm-agent/noout.json",
+            Self::KeptOff => "/var/lib/pvecm-agent/kept-off.json",
             Self::Protections => "/var/lib/pvecm-agent/protections.json",
         }
     }

@@ -4,6 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::IpAddr;
 
+use pvecm_core::pve::guest_config::GuestConfig;
+use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
+
 use super::pmxcfs::ConfLock;
 
 /// This node's virtual machines and containers.
@@ -23,6 +26,19 @@ pub trait Guests: Send + Sync {
     /// The types of the tasks that run on this node, such as `vzdump`.
     fn running_tasks(&self) -> Vec<String> {
         Vec::new()
+    }
+    /// Whether one of them is for this guest.
+    fn runs_task_for(&self, _guest: u32) -> bool {
+        false
+    }
+    /// Runs a command line of `qm` or `pct` here, or over SSH at an address. Returns its output.
+    fn run_on_node(
+        &self,
+        _line: &str,
+        _node: &str,
+        _address: Option<IpAddr>,
+    ) -> io::Result<String> {
+        Err(io::ErrorKind::Unsupported.into())
     }
     /// Runs the command on this node, or over SSH on the node with this address. May take half a minute.
     fn set_guest(&self, command: &SetCommand, address: Option<IpAddr>) -> io::Result<()>;
@@ -62,6 +78,12 @@ pub struct SetCommand {
 }
 
 impl SetCommand {
+    /// The digest that Proxmox VE has for this configuration.
+    pub fn digest_of(config: &GuestConfig) -> String {
+        let file = digest(&SHA1_FOR_LEGACY_USE_ONLY, config.text().as_bytes());
+        file.as_ref().iter().fold(String::new(), |hex, byte| format!("{hex}{byte:02x}"))
+    }
+
     /// The command line for a shell, without the digest.
     pub fn line(&self) -> String {
         let program = if self.is_container { "pct" } else { "qm" };

@@ -18,6 +18,7 @@ use super::network::Network;
 use super::node_files::NodeFiles;
 use super::notes::Notes;
 use super::notifier::Notifier;
+use super::orders::Orders;
 use super::pmxcfs::Pmxcfs;
 use super::qnetd::QnetdServer;
 use super::services::Services;
@@ -49,6 +50,8 @@ pub struct Host {
     pub history: Arc<dyn FileHistory>,
     pub ha: Arc<dyn HighAvailability>,
     pub ceph: Arc<dyn Ceph>,
+    /// The orders of a maintenance.
+    pub orders: Arc<dyn Orders>,
     /// The local disk.
     pub disk: Arc<dyn Disk>,
     /// systemd.
@@ -95,6 +98,7 @@ impl Host {
         P: GuestFiles
             + Guests
             + Ceph
+            + Orders
             + Notes
             + Sources
             + Inspector
@@ -115,6 +119,7 @@ impl Host {
             history: own.clone(),
             ha: own.clone(),
             ceph: own.clone(),
+            orders: own.clone(),
             disk: own.clone(),
             services: own.clone(),
             trust: own.clone(),

@@ -15,6 +15,8 @@ pub enum Note {
     Copy,
     /// The problems that only the running agent knows, on a host without a server.
     Problems,
+    /// The name of the node that has the permission to be down.
+    ExcusedNode,
 }
 
 impl Note {
@@ -25,6 +27,7 @@ impl Note {
             Self::HistorySeen => "/run/pvecm-agent/notes/history-seen.json",
             Self::Copy => "/run/pvecm-agent/notes/outside-copy.json",
             Self::Problems => "/run/pvecm-agent/notes/problems.json",
+            Self::ExcusedNode => pvecm_crds::maintenance::EXCUSED_NODE_PATH,
         }
     }
 }

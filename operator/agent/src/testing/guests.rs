@@ -5,6 +5,7 @@ use std::io;
 use std::net::IpAddr;
 
 use pvecm_core::pve::history::paths::configured_guest;
+use pvecm_core::rollout::maintenance::orders::{Order, OrderResult};
 use serde_json::{Value, json};
 
 use super::pmxcfs::FakeLock;
@@ -33,6 +34,10 @@ pub struct Processes {
     pub refuses_changes: bool,
     /// The output of `pvesm list`, by node and storage.
     pub volumes: BTreeMap<(String, String), String>,
+    /// The orders that were started.
+    pub orders: Vec<(Order, OrderResult)>,
+    pub is_installing: bool,
+    pub has_pending_network: bool,
     pub notes: BTreeMap<Note, Vec<u8>>,
 }
 

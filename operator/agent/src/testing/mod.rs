@@ -9,6 +9,7 @@ mod guests;
 mod health;
 mod history;
 pub(crate) mod host_files;
+mod orders;
 mod pmxcfs;
 mod qdevice;
 pub(crate) mod qm;

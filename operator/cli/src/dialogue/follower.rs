@@ -155,6 +155,11 @@ impl<'a> Follower<'a> {
         if self.waited < self.printed_at + DELAY { Ok(()) } else { self.report(line) }
     }
 
+    /// Does not count the time since the last read against the timeout.
+    pub const fn extend(&mut self) {
+        self.timeout = self.timeout.saturating_add(INTERVAL);
+    }
+
     pub const fn mark_active(&mut self) {
         self.active_at = self.waited;
     }

@@ -2,20 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use pvecm_core::rollout::maintenance::Options;
+
 use crate::output::command_line::quoted;
 
-const FIELDS: [&str; 10] = [
-    "allow-shutdown",
-    "at",
-    "because",
-    "code",
-    "interface",
-    "network",
-    "node",
-    "offer",
-    "shared",
-    "without",
-];
+const FIELDS: [&str; 9] =
+    ["at", "because", "code", "interface", "network", "node", "offer", "shared", "without"];
 
 /// The kinds of button.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,6 +24,10 @@ pub enum Kind {
     Back,
     BeginMaintenance,
     EndMaintenance,
+    Upgrade,
+    Reboot,
+    ResumeRun,
+    AbortRun,
     KeepEdit,
     RevertEdit,
     AddLink,
@@ -40,7 +36,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    const ALL: [Self; 17] = [
+    const ALL: [Self; 21] = [
         Self::Repair,
         Self::Restore,
         Self::RestoreGuest,
@@ -53,6 +49,10 @@ impl Kind {
         Self::Back,
         Self::BeginMaintenance,
         Self::EndMaintenance,
+        Self::Upgrade,
+        Self::Reboot,
+        Self::ResumeRun,
+        Self::AbortRun,
         Self::KeepEdit,
         Self::RevertEdit,
         Self::AddLink,
@@ -74,6 +74,10 @@ impl Kind {
             Self::Back => "Declare back",
             Self::BeginMaintenance => "Begin maintenance",
             Self::EndMaintenance => "End maintenance",
+            Self::Upgrade => "Upgrade the nodes",
+            Self::Reboot => "Reboot the nodes",
+            Self::ResumeRun => "Go on with the run",
+            Self::AbortRun => "Abort the run",
             Self::KeepEdit => "Keep the edit",
             Self::RevertEdit => "Revert the edit",
             Self::AddLink => "Add a link",
@@ -105,6 +109,10 @@ impl Kind {
             Self::Back => "host back",
             Self::BeginMaintenance => "maintenance begin",
             Self::EndMaintenance => "maintenance end",
+            Self::Upgrade => "maintenance upgrade",
+            Self::Reboot => "maintenance reboot",
+            Self::ResumeRun => "maintenance resume",
+            Self::AbortRun => "maintenance abort",
             Self::KeepEdit => "manual-edit keep",
             Self::RevertEdit => "manual-edit revert",
             Self::AddLink => "link add",
@@ -128,6 +136,14 @@ impl Kind {
         )
     }
 }
+
+/// The checkboxes of a maintenance, which are named after its options.
+pub const CONSENTS: [(&str, &str); 4] = [
+    ("allow-restart", "Restart containers on another node, and again on their own"),
+    ("with-local-disks", "Copy local disks to another node, and back"),
+    ("allow-shutdown", "Let a reboot shut down the guests that cannot migrate"),
+    ("allow-quorum-loss", "Go on although the other node has no quorum meanwhile"),
+];
 
 /// A button with the values of its fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -157,12 +173,25 @@ impl Action {
         self.fields.get(name).map(String::as_str)
     }
 
+    /// What the checkboxes of a maintenance accept.
+    pub fn options(&self) -> Options {
+        let [allow_restart, with_local_disks, allow_shutdown, allow_quorum_loss] =
+            CONSENTS.map(|(name, _)| self.field(name).is_some());
+        Options {
+            allow_restart,
+            allow_shutdown,
+            with_local_disks,
+            allow_quorum_loss,
+            ..Options::default()
+        }
+    }
+
     /// Reads what [`Self::parameters`] gives.
     pub fn parse(parameter: impl Fn(&str) -> Option<String>) -> Option<Self> {
         let name = parameter("do")?;
         let mut action =
             Self::from(Kind::ALL.into_iter().find(|kind| format!("{kind:?}") == name)?);
-        for field in FIELDS {
+        for field in FIELDS.into_iter().chain(CONSENTS.map(|(name, _)| name)) {
             action = action.with(field, &parameter(field).unwrap_or_default());
         }
         // The form hides the typed values while one of the nodes' networks is chosen.
@@ -195,13 +224,19 @@ impl Action {
             Kind::Away | Kind::Back => {
                 vec![value("node"), flag("because").filter(|_| self.kind == Kind::Away)]
             }
-            Kind::BeginMaintenance => {
-                let shutdown = value("allow-shutdown").map(|_| "--allow-shutdown".to_owned());
-                vec![value("node"), in_cluster, shutdown]
+            Kind::BeginMaintenance | Kind::Upgrade | Kind::Reboot => {
+                let node = value("node").filter(|_| self.kind == Kind::BeginMaintenance);
+                let consents = CONSENTS.map(|(name, _)| value(name).map(|_| format!("--{name}")));
+                [node, in_cluster].into_iter().chain(consents).collect()
             }
             Kind::AddLink => vec![value("network"), in_cluster, flag("interface")],
             Kind::EndMaintenance => vec![in_cluster, flag("without")],
-            Kind::KeepEdit | Kind::RevertEdit | Kind::Undo | Kind::Decline => vec![in_cluster],
+            Kind::KeepEdit
+            | Kind::RevertEdit
+            | Kind::Undo
+            | Kind::Decline
+            | Kind::ResumeRun
+            | Kind::AbortRun => vec![in_cluster],
         };
         let arguments: Vec<_> = arguments.into_iter().flatten().collect();
         let program = crate::output::program::current();
@@ -234,9 +269,8 @@ mod tests {
     #[test]
     fn every_button_has_an_address_and_a_command_that_parses() {
         for kind in Kind::ALL {
-            let values =
-                ["on", "2026-01-01T00:00:00Z", "off", "SingleLink", "eno2", "10.1.0.0/24", "n1"];
-            let mut action = Action::from(kind);
+            let values = ["2026-01-01T00:00:00Z", "off", "SingleLink", "eno2", "10.1.0.0/24", "n1"];
+            let mut action = Action::from(kind).with("allow-shutdown", "on");
             for (field, value) in FIELDS.into_iter().zip(values) {
                 action = action.with(field, value);
             }

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
+use pvecm_core::rollout::maintenance::Options;
+use pvecm_core::rollout::maintenance::run::RunKind;
 use pvecm_crds::host::AbsenceKind;
 
 use super::action::{Action, Kind};
 use super::guest_history;
 use crate::commands::host::absence::{self, Statement};
-use crate::commands::maintenance::{Flags, Gate, Options};
+use crate::commands::maintenance::{Flags, Gate, rolling};
 use crate::commands::repair;
 use crate::commands::spec::links::{self, NetworkArg};
 use crate::commands::spec::nodes::host_of;
@@ -42,6 +44,9 @@ pub enum Task {
     },
     /// With the guests and Ceph daemons that are not waited for.
     EndMaintenance(Vec<String>),
+    StartRun(RunKind, Options),
+    ResumeRun,
+    AbortRun,
     KeepEdit,
     RevertEdit,
     AddLink(NetworkArg),
@@ -76,10 +81,13 @@ impl Task {
                 Self::Declare { node: required("node")?, statement: Some(away) }
             }
             Kind::Back => Self::Declare { node: required("node")?, statement: None },
-            Kind::BeginMaintenance => Self::BeginMaintenance {
-                node: required("node")?,
-                options: Options::with_shutdown(optional("allow-shutdown").is_some()),
-            },
+            Kind::BeginMaintenance => {
+                Self::BeginMaintenance { node: required("node")?, options: action.options() }
+            }
+            Kind::Upgrade => Self::StartRun(RunKind::Upgrade, action.options()),
+            Kind::Reboot => Self::StartRun(RunKind::Reboot, action.options()),
+            Kind::ResumeRun => Self::ResumeRun,
+            Kind::AbortRun => Self::AbortRun,
             Kind::EndMaintenance => {
                 let without = action.field("without").unwrap_or_default();
                 Self::EndMaintenance(without.split_terminator(',').map(str::to_owned).collect())
@@ -129,9 +137,13 @@ impl Task {
                 absence::set(&editor.client, &editor.namespace, &host, statement, now).await?;
             }
             Self::BeginMaintenance { node, options } => {
-                let gate = Gate { options, ..gate(editor)? };
-                Box::pin(gate.begin_at_once(&node)).await?;
+                Box::pin(gate(editor)?.with(options).begin_at_once(&node)).await?;
             }
+            Self::StartRun(kind, options) => {
+                Box::pin(rolling::start(&gate(editor)?.with(options), kind, &defaults()?)).await?;
+            }
+            Self::ResumeRun => Box::pin(rolling::resume(&gate(editor)?, false)).await?,
+            Self::AbortRun => Box::pin(rolling::abort(&gate(editor)?)).await?,
             Self::EndMaintenance(without) => Box::pin(gate(editor)?.end_current(&without)).await?,
         }
         Ok(Verdict::Fine)

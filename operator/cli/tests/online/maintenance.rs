@@ -190,7 +190,7 @@ fn a_dry_run_shows_each_command_and_the_running_guests() {
     assert_eq!((output.code, is_held), (Some(0), false), "{output:?}");
     let rows = "n1 ssh root@n1 reboot 100, 101 n2 ssh root@n2 reboot unknown";
     assert!(output.words().contains(rows), "{output:?}");
-    let effects = "n1: a reboot shuts down guest 101 n1: guest 101 would stay off";
+    let effects = "n1: a reboot shuts down guest 101 until the node is back";
     assert!(output.words().contains(effects), "{output:?}");
     assert!(output.words().contains("n2: it is unknown which guests"), "{output:?}");
 }
@@ -284,6 +284,21 @@ fn a_stopped_run_is_resumed_with_its_own_command_line_and_no_further_step() {
     let same = |plugin: &Plugin, line: &str| resume(plugin, line, "--resume");
     let (output, is_held) = each_by(same, Node::StaysUp, "exit 1", arguments);
     assert!(!is_held && output.success().contains("rebooted"));
+}
+
+#[test]
+fn a_run_is_not_resumed_with_another_command_and_can_be_aborted() {
+    let run = |plugin: &Plugin, line: &str| {
+        assert_eq!(plugin.run(line).code, Some(1), "n2 gets no permission");
+        assert!(plugin.run("status prod").stdout.contains("remaining: n2"));
+        let other = plugin.run("maintenance each --resume --yes --no-reboot -- ssh {} other");
+        assert!(other.stderr.contains("have run another command"), "{other:?}");
+        plugin.run("maintenance abort")
+    };
+    let arguments = "--yes --nodes n1,n2 --timeout 1s --no-reboot -- ssh {} upgrade";
+    let (output, annotations) = each_with(run, Node::StaysUp, "", arguments);
+    assert!(output.success().contains("was aborted"));
+    assert_eq!(annotations, json!({}));
 }
 
 #[test]

@@ -84,7 +84,8 @@ pub async fn reconcile(key: ClusterKey, context: Arc<Context>) -> Option<Duratio
     }
     let pass = tracing::info_span!("pass", cluster = %key, change = Empty, stage = Empty);
     let attempt = async {
-        let outcome = AssertUnwindSafe(reconcile_once(&key, &context)).catch_unwind().await;
+        let outcome =
+            AssertUnwindSafe(Box::pin(reconcile_once(&key, &context))).catch_unwind().await;
         match outcome.unwrap_or(Err(Error::Panicked)) {
             Ok(delay) => Some(delay),
             // The new leader reconciles the cluster itself.

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::last_boot::TOGETHER_SECS;
@@ -30,6 +31,8 @@ const MOST_PER_LINK: usize = 3;
 /// may have rebooted too.
 const EVENT_DELAY: Duration = Duration::from_secs(45);
 const EVENT: &str = "boot/";
+/// The topic of the results of runs. Its entry has the time of the last one.
+const RUN: &str = "maintenance";
 const FLAP_WINDOW_SECS: i64 = 86_400;
 
 /// What one node knows at one moment.
@@ -46,10 +49,33 @@ pub struct Situation<'a> {
     pub is_changing: bool,
     /// The nodes whose agents share their findings with this one, which is among them.
     pub heard: &'a BTreeSet<String>,
+    /// The nodes in the nodelist.
+    pub members: &'a BTreeSet<String>,
+    /// What the operator has to say about a run.
+    pub announcement: Option<&'a Announcement>,
     /// The time on a monotonic clock.
     pub now: Duration,
     /// The time in seconds since 1970.
     pub now_secs: i64,
+}
+
+/// The result of an upgrade or a rolling reboot, or its wait for approval.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Announcement {
+    /// When that was, in seconds since 1970. One message is sent for each time.
+    #[schemars(range(min = 0, max = 9_007_199_254_740_991_i64))]
+    pub at_seconds: i64,
+    /// The subject.
+    #[schemars(length(max = 1024))]
+    pub subject: String,
+    /// The lines of the body.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 257), inner(length(max = 1024)))]
+    pub lines: Vec<String>,
+    /// The run was refused.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_failure: bool,
 }
 
 /// One notification.
@@ -101,13 +127,16 @@ impl Schedule {
         begun.sort_by_key(|(topic, ..)| *topic != QUORUM);
         let problems: Vec<&Problem> =
             begun.iter().flat_map(|(_, _, problems)| problems.iter().copied()).collect();
-        let endings: Vec<&str> = ended.iter().map(|(_, entry)| entry.ending.as_str()).collect();
+        let endings: Vec<String> =
+            ended.iter().map(|(topic, entry)| situation.ending(topic, entry)).collect();
         let closed = ended.iter().map(|(topic, it)| {
             ((*topic).clone(), Entry { messages: it.messages + 1, ..(*it).clone() })
         });
         let opened = begun.iter().map(|(topic, entry, _)| ((*topic).clone(), entry.clone()));
         let entries = Journal(closed.chain(opened).collect());
-        (!entries.is_empty()).then(|| situation.message(&problems, &endings, entries))
+        let message =
+            (!entries.is_empty()).then(|| situation.message(&problems, &endings, entries));
+        message.or_else(|| situation.announced(journal))
     }
 }
 
@@ -143,6 +172,29 @@ impl<'a> Situation<'a> {
         let is_wanted = |it: &&&Problem| !self.settings.accepted.iter().any(|one| one.covers(it));
         !self.lacks_quorum
             && events.iter().filter(is_wanted).any(|it| it.happened_secs().is_some_and(is_new))
+    }
+
+    /// The absence of a node also ends when it is removed.
+    fn ending(&self, topic: &str, entry: &Entry) -> String {
+        match topic.strip_prefix("node/").filter(|node| !self.members.contains(*node)) {
+            Some(node) => format!("{node} is no longer a member"),
+            None => entry.ending.clone(),
+        }
+    }
+
+    fn announced(&self, journal: &Journal) -> Option<Message> {
+        let before = journal.0.get(RUN).cloned().unwrap_or_default();
+        let is_new = |it: &&Announcement| before.began.last() < Some(&it.at_seconds);
+        let Announcement { at_seconds, subject, lines, is_failure } =
+            self.announcement.filter(is_new)?;
+        // It has no end to announce.
+        let entry = Entry { messages: before.messages + 2, began: vec![*at_seconds], ..before };
+        Some(Message {
+            severity: is_failure.then_some(Severity::Warning),
+            subject: format!("{}: {subject}", self.settings.cluster),
+            body: format!("{}\n\nSent by {}.\n", lines.join("\n"), self.node),
+            entries: Journal([(RUN.to_owned(), entry)].into()),
+        })
     }
 
     /// A problem that is hidden or cannot be seen has not ended.
@@ -214,10 +266,10 @@ impl<'a> Situation<'a> {
         }
     }
 
-    fn message(&self, problems: &[&Problem], endings: &[&str], entries: Journal) -> Message {
+    fn message(&self, problems: &[&Problem], endings: &[String], entries: Journal) -> Message {
         let has_lost_quorum = entries.0.get(QUORUM).is_some_and(Entry::is_open);
         let mut lines: Vec<String> = problems.iter().map(|it| it.headline.clone()).collect();
-        lines.extend(endings.iter().map(|&line| line.to_owned()));
+        lines.extend(endings.iter().cloned());
         let mut subject: Vec<String> =
             has_lost_quorum.then(|| format!("NO QUORUM on {}", self.node)).into_iter().collect();
         subject.extend(lines.first().cloned());

@@ -186,7 +186,8 @@ impl GuestConfig {
             .collect()
     }
 
-    pub(crate) fn starts_at_boot(&self) -> bool {
+    /// Whether it has `onboot`.
+    pub fn starts_at_boot(&self) -> bool {
         self.value("onboot") == Some("1")
     }
 

@@ -11,6 +11,7 @@ pub mod inventory;
 pub mod latin1;
 pub mod node_settings;
 pub mod outside_copy;
+pub mod packages;
 pub mod protections;
 pub mod references;
 pub(crate) mod schema;

@@ -144,6 +144,7 @@ impl Code {
                 | Self::AgentSilent
                 | Self::ChangeWaiting
                 | Self::MaintenanceTooLong
+                | Self::MaintenanceStopped
                 | Self::InsecureLeftover
                 | Self::RemovalUnfinished
         )
@@ -414,4 +415,6 @@ codes! {
         "Root's home directory on a node has a recovery sheet. That file opens the outside copies, and is lost with the node.";
     NodeInHaMaintenance: Risk, Other, [], [],
         "A node is in HA's maintenance mode, so HA recovers no guest to it. It becomes a warning after an hour.";
+    MaintenanceStopped: Warning, Other, [], [],
+        "An upgrade or a rolling reboot has stopped. It touches no further node until you resume it.";
 }

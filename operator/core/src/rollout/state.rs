@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use super::maintenance::permit::Judge;
+use super::maintenance::run::Run;
 use super::maintenance::{Maintenance, Permission, Standing};
 use super::outcome::Outcome;
 use super::records::{ChangeRecord, ClusterRecord, Deletion, HostRecord, OpenChange, Witness};
@@ -115,15 +116,23 @@ impl ManagedCluster {
 
     /// The permission for the next status, which shows the cluster as `standing`.
     pub fn next_permission(&self, standing: &Standing, now_secs: i64) -> Option<Permission> {
-        let judge = Judge {
+        self.judge(standing, now_secs).next()
+    }
+
+    /// The run for that status.
+    pub fn next_run(&self, standing: &Standing, now_secs: i64) -> Option<Run> {
+        self.judge(standing, now_secs).next_run()
+    }
+
+    fn judge<'a>(&'a self, standing: &'a Standing, now_secs: i64) -> Judge<'a> {
+        Judge {
             maintenance: &self.maintenance,
             standing,
             observed: &self.observed,
             open_change: self.open.as_ref().map(|change| change.name.as_str()),
             awaits_heartbeats: self.awaits_heartbeats,
             now_secs,
-        };
-        judge.next()
+        }
     }
 
     /// The need for approval that follows from [`Self::inherited_hold`].

@@ -28,6 +28,8 @@ pub struct Checks {
     /// The time at which the simulation stopped slowing API requests. Updates still arrive late for
     /// a while.
     pub slow_until: Option<u64>,
+    /// The run of an upgrade.
+    pub upgrade: crate::workload::upgrade::UpgradeChecks,
     /// The nodes that were removed from the nodelist.
     pub tombstones: Tombstones,
     /// The approved changes, by number and plan. Approvals are lost when the API server is restored

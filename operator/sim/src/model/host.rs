@@ -7,6 +7,7 @@ use pvecm_agent::ports::DiskFile;
 use pvecm_core::node::boot_check::{Held, Idle, Said};
 use pvecm_core::protocol::Attempt;
 use pvecm_core::pve::guest_import::files::ImportFiles;
+use pvecm_core::rollout::maintenance::orders::{Order, OrderResult};
 
 use super::agents::AgentProcess;
 use super::corosync::Daemon;
@@ -90,6 +91,10 @@ pub struct Host {
     pub history: Option<(String, rusqlite::Connection)>,
     /// The agent's notes in /run.
     pub notes: BTreeMap<pvecm_agent::ports::Note, Vec<u8>>,
+    /// The orders that its agent has started since the boot.
+    pub orders: Vec<(Order, OrderResult)>,
+    /// Whether an order has rebooted it, and it has not booted yet.
+    pub is_down_by_order: bool,
     /// The running corosync.
     pub daemon: Option<Daemon>,
     /// The mode of pmxcfs.
@@ -174,6 +179,8 @@ impl Host {
             ledger: None,
             history: None,
             notes: BTreeMap::new(),
+            orders: Vec::new(),
+            is_down_by_order: false,
             daemon: None,
             mode: Mode::Local,
             runs_local_pmxcfs: false,

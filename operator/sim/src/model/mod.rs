@@ -12,6 +12,7 @@ mod ha;
 mod host;
 mod links;
 mod network;
+mod orders;
 mod parsed_config;
 mod pmxcfs;
 mod power;

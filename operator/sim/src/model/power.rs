@@ -39,6 +39,7 @@ impl World {
         self.hosts[at].boot_check = None;
         self.hosts[at].renames = false;
         self.hosts[at].notes.clear();
+        self.hosts[at].orders.clear();
         self.hosts[at].running_guests.clear();
         self.hosts[at].ha = HaDaemons::default();
         self.set_qnetd(at, false);
@@ -55,6 +56,7 @@ impl World {
         let pid = self.next_number();
         let host = &mut self.hosts[at];
         host.up = true;
+        host.is_down_by_order = false;
         host.boot += 1;
         host.read_only = false;
         host.slow = false;

@@ -41,11 +41,13 @@ pub enum Feature {
     Maintenance,
     /// The agents keep the history of /etc/pve. After convergence, two sides write to it apart.
     Divergence,
+    /// After convergence, the administrator upgrades the nodes, which have guests.
+    Upgrade,
 }
 
 /// Each feature with its command-line name and its chance in a thousand. Those without a chance
 /// are drawn by [`World::choose_features`] and [`World::choose_formation`].
-const ALL: [(Feature, &str, u64); 15] = [
+const ALL: [(Feature, &str, u64); 16] = [
     (Feature::Ha, "ha", 330),
     (Feature::Qdevice, "qdevice", 300),
     (Feature::Guests, "guests", 250),
@@ -61,6 +63,7 @@ const ALL: [(Feature, &str, u64); 15] = [
     (Feature::MovedLink, "moved-link", 0),
     (Feature::Maintenance, "maintenance", 0),
     (Feature::Divergence, "divergence", 0),
+    (Feature::Upgrade, "upgrade", 0),
 ];
 
 /// A set of features.
@@ -151,6 +154,7 @@ impl World {
             2 | 3 => drawn.with(Feature::Repairs),
             4 => drawn.with(Feature::HostEdits),
             5 if copy.chance(500) => drawn.with(Feature::MovedLink),
+            5 if copy.chance(500) => drawn.with(Feature::Upgrade),
             5 => drawn.with(Feature::Maintenance),
             _ if copy.chance(400) => drawn.with(Feature::Divergence),
             _none => drawn,

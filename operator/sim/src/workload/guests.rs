@@ -136,7 +136,7 @@ impl World {
         }
     }
 
-    fn migrate_guest(&mut self, id: u32, from: usize, to: usize) {
+    pub(crate) fn migrate_guest(&mut self, id: u32, from: usize, to: usize) {
         if !self.move_guest(id, to) {
             return;
         }

@@ -18,3 +18,4 @@ pub mod rescue;
 pub mod separation;
 pub mod spec_edits;
 pub mod spec_options;
+pub mod upgrade;

@@ -666,8 +666,8 @@ pub const BUGS: &[Bug] = &[
         finder: Sim("--features maintenance --hosts 3 --tale none --faults none"),
         edits: &[(
             MAINTENANCE_PERMIT,
-            "self.standing.objection(&request.node, self.open_change)",
-            "None",
+            "self.objection(node, self.maintenance.options.allow_quorum_loss)",
+            "None::<Objection<'_>>",
         )],
     },
     Bug {

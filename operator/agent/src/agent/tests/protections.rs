@@ -46,6 +46,26 @@ async fn notifications_go_on_without_a_cluster_unless_its_spec_had_ended_them() 
     assert_eq!(Box::pin(notified_after(&[on, Some(json!({})), None])).await, 0);
 }
 
+/// The claim never changes again if the server is on the node that does not boot.
+#[tokio::test(start_paused = true)]
+async fn a_node_in_maintenance_that_stays_down_is_announced_without_the_operator() {
+    let (fake, mut agent) = member(TEXT);
+    fake.world().others = [node(2)].into();
+    let fields = json!({"notifications": {"delaySeconds": 30, "quietNodes": ["n3"]},
+        "maintenanceWork": {"excusedNode": "n3"}});
+    for (minutes, is_announced) in [(29, false), (3, true)] {
+        for _ in 0..minutes {
+            claim(&mut agent, Some(fields.clone())).await;
+        }
+        let notified = fake.world().health.notified.clone();
+        assert_eq!(
+            notified.iter().any(|it| it.subject.contains("n3")),
+            is_announced,
+            "{notified:?}"
+        );
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn only_an_explicit_value_ends_the_outside_copy() {
     let (fake, mut agent) = member(TEXT);

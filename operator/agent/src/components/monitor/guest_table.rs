@@ -15,6 +15,8 @@ use crate::host::job::Job;
 
 /// The interfaces, the tasks and HA's status send no events.
 const INTERVAL: Duration = Duration::from_secs(10);
+/// The end of a maintenance waits for HA's status.
+const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(1);
 /// A task writes a guest's file several times. If the file is open meanwhile, it is missing for a
 /// moment on all nodes (facts/pmxcfs.md 3).
 const QUIET_TIME: Duration = Duration::from_secs(1);
@@ -78,8 +80,10 @@ impl GuestTableReader {
         if self.seen.as_ref().is_none_or(|(seen, _)| *seen != basis) {
             self.seen = Some((basis.clone(), Instant::now()));
         }
+        let has_maintenance = env.api.cluster().is_some_and(|it| it.maintenance_work.is_some());
+        let interval = if has_maintenance { MAINTENANCE_INTERVAL } else { INTERVAL };
         let are_files_due = self.are_files_due(&basis);
-        let is_due = are_files_due || self.polled_at.is_none_or(|at| at.elapsed() >= INTERVAL);
+        let is_due = are_files_due || self.polled_at.is_none_or(|at| at.elapsed() >= interval);
         if !is_due || self.job.is_running() {
             return;
         }

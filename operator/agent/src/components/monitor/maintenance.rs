@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pvecm_core::pve::ha::Evacuation;
-use pvecm_core::pve::tasks::LongTask;
 use pvecm_crds::limited;
 use pvecm_crds::maintenance::{CephReport, CephTask, MaintenanceAnswer, MaintenanceTask};
 use tokio::time::Instant;
@@ -13,15 +12,17 @@ use crate::components::env::Env;
 use crate::host::ceph::noout::{self, Goal};
 use crate::host::ceph::query::{self, CephError};
 use crate::host::job::Job;
+use crate::host::maintenance::{obstacles, orders};
 use crate::ports::{Host, Source};
 
-/// The pause between two rounds while the operator waits for an answer, and otherwise.
-const INTERVAL: Duration = Duration::from_secs(3);
+/// The pause between two rounds while the operator waits for an answer, the same with Ceph, and otherwise.
+const INTERVAL: Duration = Duration::from_millis(500);
+const CEPH_INTERVAL: Duration = Duration::from_secs(3);
 const IDLE_INTERVAL: Duration = Duration::from_secs(10);
 /// An OSD that is still down after this time has failed, and Ceph should replace it.
 const OSD_STARTS_WITHIN: Duration = Duration::from_mins(15);
 /// A server that stays silent for this long will not end the maintenance.
-const SERVER_RETURNS_WITHIN: Duration = Duration::from_hours(1);
+pub(super) const SERVER_RETURNS_WITHIN: Duration = Duration::from_hours(1);
 
 /// What the operator wants from this node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -107,7 +108,11 @@ impl MaintenanceWork {
         self.last.take_if(|last| last.request.task != request.task);
         self.request.take_if(|(known, _)| *known != request);
         let (_, arrived) = *self.request.get_or_insert_with(|| (request, Instant::now()));
-        let pause = if request.task.is_some() { INTERVAL } else { IDLE_INTERVAL };
+        let pause = match request.task {
+            Some(_) if self.last.as_ref().is_some_and(|last| last.ceph.is_some()) => CEPH_INTERVAL,
+            Some(_) => INTERVAL,
+            None => IDLE_INTERVAL,
+        };
         let is_current = self.last.as_ref().is_some_and(|last| {
             last.request == request && last.ended.is_some_and(|at| at.elapsed() < pause)
         });
@@ -134,7 +139,11 @@ impl MaintenanceWork {
 
 /// Ceph is asked last, because the administrator may overrule its objection.
 async fn round(host: Host, request: Request, goal: Goal) -> Round {
-    let own = request.task.and_then(|task| obstacle(&host, task, request.is_paused));
+    let mut own = request.task.and_then(|task| obstacle(&host, task, request.is_paused));
+    let is_ready = own.is_none();
+    if is_ready && let Some(task) = request.task {
+        own = tell_ha(&host, task);
+    }
     let is_listed = request.ceph.is_some_and(|ceph| ceph.lists_daemons);
     let has_ceph = is_listed || !query::own_daemons(&host).is_empty();
     let mut ceph = None;
@@ -154,6 +163,7 @@ async fn round(host: Host, request: Request, goal: Goal) -> Round {
         let objection = objection.and_then(|report| report.objection.as_deref());
         let mut answer = MaintenanceAnswer::new(task, own.as_deref().or(objection));
         answer.ceph_objects = answer.obstacle.is_some().then_some(objection.is_some());
+        answer.awaits_ha = request.is_return() && is_ready && own.is_some();
         answer
     });
     Round { request, answer, ceph, running_guests: host.guests.running_guests(), ended: None }
@@ -176,29 +186,38 @@ async fn ask_ceph(
     if request.is_return() { Ok(()) } else { query::check_stop(host).await }
 }
 
+/// What keeps a task from being done, apart from HA and Ceph.
 fn obstacle(host: &Host, task: MaintenanceTask, is_paused: bool) -> Option<String> {
     let name = host.machine.hostname();
-    let tell_ha = |is_on| match host.ask(Source::Pmxcfs, |host| host.ha.files().evacuation()) {
-        Ok(Some(now)) => set_ha_mode(host, &name, &now, is_on),
-        Ok(None) | Err(_) => Some(format!("{name} cannot read the state of HA")),
-    };
-    let transition = || {
-        host.inspector.is_in_transition().then(|| format!("{name} is starting or shutting down"))
-    };
     match task {
         MaintenanceTask::Evacuate | MaintenanceTask::ReturnToHa if is_paused => {
             Some(format!("{name} is paused, so its agent gives HA no command"))
         }
-        MaintenanceTask::Check => long_task(host, &name),
-        MaintenanceTask::Evacuate => tell_ha(true),
-        MaintenanceTask::Return => transition(),
-        MaintenanceTask::ReturnToHa => transition().or_else(|| tell_ha(false)),
+        MaintenanceTask::Check => {
+            obstacles::pending_network(host).or_else(|| obstacles::busy(host))
+        }
+        MaintenanceTask::Evacuate => None,
+        // An order to reboot ends only after the shutdown has begun.
+        MaintenanceTask::Return | MaintenanceTask::ReturnToHa => {
+            orders::unfinished(host).or_else(|| obstacles::installation(host)).or_else(|| {
+                let is_in_transition = host.inspector.is_in_transition();
+                is_in_transition.then(|| format!("{name} is starting or shutting down"))
+            })
+        }
     }
 }
 
-fn long_task(host: &Host, name: &str) -> Option<String> {
-    let task = LongTask::among(&host.guests.running_tasks()).first()?.name;
-    Some(format!("{name} runs {task}, which a reboot would abort; wait for its end, or stop it"))
+fn tell_ha(host: &Host, task: MaintenanceTask) -> Option<String> {
+    let is_on = match task {
+        MaintenanceTask::Evacuate => true,
+        MaintenanceTask::ReturnToHa => false,
+        MaintenanceTask::Check | MaintenanceTask::Return => return None,
+    };
+    let name = host.machine.hostname();
+    match host.ask(Source::Pmxcfs, |host| host.ha.files().evacuation()) {
+        Ok(Some(now)) => set_ha_mode(host, &name, &now, is_on),
+        Ok(None) | Err(_) => Some(format!("{name} cannot read the state of HA")),
+    }
 }
 
 /// The LRM reports the mode before the node is empty, so this waits for the resources themselves.
@@ -213,8 +232,9 @@ fn set_ha_mode(host: &Host, name: &str, now: &Evacuation, is_on: bool) -> Option
         return now.remaining.first().map(|id| format!("HA has not moved {id} off {name} yet"));
     }
     // The next node must not be emptied while this one cannot take guests, or its own are on their way.
-    (now.has_resources && now.is_unsettled)
-        .then(|| format!("HA has not moved its guests back to {name} yet"))
+    (now.has_resources && now.is_unsettled).then(|| {
+        format!("HA is still ending its maintenance mode, or moving guests back to {name}")
+    })
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ pub(crate) mod last_boot;
 mod link_quality;
 mod loss_check;
 mod maintenance;
+pub(crate) mod maintenance_work;
 mod outages;
 mod outside_copy;
 mod path_probe;
@@ -55,6 +56,7 @@ use link_quality::LinkMonitor;
 pub(crate) use link_quality::broken_links;
 use loss_check::LossCheck;
 use maintenance::MaintenanceWork;
+use maintenance_work::OrderWork;
 use outages::OutageCounter;
 use outside_copy::CopyMonitor;
 use path_probe::PathProbe;
@@ -87,6 +89,7 @@ pub(crate) struct Monitors {
     copy: CopyMonitor,
     rebuild: RebuildMonitor,
     maintenance: MaintenanceWork,
+    orders: OrderWork,
     history: HistoryMonitor,
     guests: GuestMonitor,
     guest_table: GuestTableReader,
@@ -148,7 +151,8 @@ impl Monitors {
         }
         self.tests.update(env, self.inspections.current(), in_stage);
         self.outages.update(env, in_stage);
-        if let Some(running) = self.maintenance.update(env) {
+        for running in [self.maintenance.update(env), self.orders.update(env)].into_iter().flatten()
+        {
             self.inspections.set_running_guests(running);
         }
         self.history.update(env, in_stage, self.poller.stamp());
@@ -255,6 +259,7 @@ impl Monitors {
         health.long_tasks = self.long_tasks.iter().map(|task| task.kind.to_owned()).collect();
         health.maintenance = self.maintenance.answer();
         health.maintenance_ceph = self.maintenance.ceph();
+        health.maintenance_work = self.orders.report().cloned();
         health.running_guests = self.inspections.running_guests().map(|ids| {
             ids.iter()
                 .filter_map(|id| i32::try_from(*id).ok().filter(|id| *id > 0))
@@ -318,6 +323,7 @@ impl Monitors {
             biased;
             () = self.guests.ended() => {}
             () = self.guest_table.ended() => {}
+            () = self.orders.ended() => {}
         }
     }
 

@@ -32,6 +32,9 @@ const RETRY_AFTER: Duration = Duration::from_secs(60);
 /// How often root's mail address is read, which the mail needs if /etc/pve does not work.
 const RECIPIENT_INTERVAL: Duration = Duration::from_mins(10);
 
+/// The operator ends the silence about a node in maintenance. It cannot if it runs on that node.
+const LONGEST_SILENCE: Duration = Duration::from_mins(30);
+
 /// One look at a host does not show these.
 const FOUND_OVER_TIME: [Code; 6] = [
     Code::LinkFlaps,
@@ -61,6 +64,8 @@ pub(crate) struct Notifications {
     started: Instant,
     test: TestMessage,
     diagnosis: Option<Diagnosis>,
+    /// Since when the agent of the node in maintenance has been missing.
+    missed_since: Option<Instant>,
 }
 
 /// The problems, with the facts in which they were found. Most turns of the agent's loop bring no new
@@ -115,6 +120,7 @@ impl Notifications {
             started: Instant::now(),
             test: TestMessage::default(),
             diagnosis: None,
+            missed_since: None,
         }
     }
 
@@ -198,6 +204,22 @@ impl Notifications {
         if self.settings.is_none() {
             self.journal = Journal::default();
         }
+        self.end_long_silence(env);
+    }
+
+    fn end_long_silence(&mut self, env: &Env) {
+        let work = env.api.cluster().and_then(|claim| claim.maintenance_work.as_ref());
+        let excused = work.and_then(|work| work.excused_node.as_deref());
+        let nodes = env.config().into_iter().flat_map(|config| &config.nodes);
+        let mut others = nodes.filter(|node| Some(node.id) != env.node_id());
+        let missed = others.find(|it| {
+            excused == Some(it.name.as_str()) && !self.exchange.heard().contains_key(&it.id)
+        });
+        self.missed_since = missed.map(|_| self.missed_since.unwrap_or_else(Instant::now));
+        let is_overdue = self.missed_since.is_some_and(|since| since.elapsed() >= LONGEST_SILENCE);
+        if let Some(settings) = self.settings.as_mut().filter(|_| is_overdue) {
+            settings.quiet_nodes.retain(|node| excused != Some(node));
+        }
     }
 
     fn store(&self, ledger_file: &mut LedgerFile) {
@@ -253,6 +275,8 @@ impl Notifications {
             lacks_quorum: env.state.corosync.is_some() && !env.state.quorate(),
             is_changing: in_stage || env.api.has_running_change(),
             heard: &peers.chain([env.state.hostname.clone()]).collect(),
+            members: &nodes.iter().map(|node| node.name.to_string()).collect(),
+            announcement: of_operator.and_then(|it| it.announcement.as_ref()),
             now: self.started.elapsed(),
             now_secs: env.host.clock.time().as_second(),
         };

@@ -3,18 +3,18 @@
 use anyhow::Context as _;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
-use pvecm_core::rollout::maintenance::harm::Harm;
+use pvecm_core::ids::Digest;
+use pvecm_core::rollout::maintenance as core;
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::MaintenanceState;
 use serde_json::json;
 
-use super::guests::{self, Leaving};
 use super::node_command::{NodeCommand, Placeholders};
 use super::options::Options;
-use super::own_node;
 use super::permission::{Flags, Gate};
-use super::run_state::{self, REMAINING};
+use super::run_state::{self, COMMAND, REMAINING, RESUME};
 use super::turn::Turn;
+use super::{guests, open_run, own_node};
 use crate::commands::spec::nodes::host_of;
 use crate::connection::{Connection, node_server};
 use crate::dialogue::user;
@@ -23,9 +23,6 @@ use crate::output::render::affected::guests_on;
 use crate::output::{self, Text, Tone, interruption};
 use crate::source::live::{self, ClusterSnapshot};
 
-/// At the end of the line, the option would become a word of the administrator's command.
-const RESUME: &str = "repeat the command with --resume after `each`";
-
 /// The arguments of `maintenance each`.
 #[derive(Debug, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
@@ -33,7 +30,7 @@ pub struct Args {
     /// These nodes, in this order. The node that this command runs on is always last [default: all].
     #[arg(long, value_name = "NODE,...", value_delimiter = ',')]
     nodes: Vec<String>,
-    /// Run this command first, and stop if a guest still runs on the node. `{target}` stands for another node.
+    /// Empty the node with this command, and stop if a guest still runs there. `{target}` stands for another node.
     #[arg(long, value_name = "COMMAND", value_parser = words, conflicts_with = "allow_shutdown")]
     drain: Option<Words>,
     /// The command does not reboot its node, so do not wait for that.
@@ -75,15 +72,28 @@ fn words(line: &str) -> anyhow::Result<Words> {
 }
 
 impl Args {
-    fn leaving(&self, snapshot: &ClusterSnapshot) -> Leaving {
-        Leaving::new(snapshot, self.options, self.drain.is_some())
+    /// A drain needs the permission while guests still run. Its turn then checks that none is left.
+    fn options(&self) -> core::Options {
+        let mut options = core::Options::from(self.options);
+        options.allow_shutdown |= self.drain.is_some();
+        options.no_migration |= self.drain.is_some();
+        options
+    }
+
+    fn effects(&self, snapshot: &ClusterSnapshot, node: &str) -> Vec<String> {
+        match self.drain {
+            Some(_) => guests::drain_effects(snapshot, node, self.options()),
+            None => guests::forecast(snapshot, node, self.options()).effects,
+        }
+    }
+
+    fn digest(&self) -> String {
+        Digest::of(self.command.join("\0").as_bytes()).to_string()
     }
 }
 
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<()> {
-    let mut gate = Gate { options: args.options, ..Gate::open(connection, &args.flags).await? };
-    // A drain needs the permission while guests still run. Its turn then checks that none is left.
-    gate.options.allow_shutdown |= args.drain.is_some();
+    let gate = Gate::open(connection, &args.flags).await?.with(args.options());
     let snapshot = gate.snapshot().await?;
     let mut nodes = nodes_in_order(args, &snapshot)?;
     require_no_other_run(args, &snapshot.cluster)?;
@@ -106,19 +116,12 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<()> {
 fn require_no_harm(
     snapshot: &ClusterSnapshot,
     nodes: &[String],
-    options: Options,
+    options: core::Options,
 ) -> anyhow::Result<()> {
-    let harms: Vec<_> =
-        nodes.iter().filter_map(|node| guests::harm(snapshot, node, options)).collect();
-    if let Some(kill) = harms.iter().find(|harm| matches!(harm, Harm::Kill(..))) {
-        refuse!("no command was run: {kill}");
-    }
-    if !harms.is_empty() {
-        let harms: Vec<_> = harms.iter().map(Harm::to_string).collect();
-        refuse!(
-            "no command was run: {}. To move the guests, pass --drain. To shut them down, pass --allow-shutdown",
-            harms.join("; ")
-        );
+    let forecasts = nodes.iter().map(|node| guests::forecast(snapshot, node, options));
+    let obstacles: Vec<String> = forecasts.flat_map(|it| it.obstacles).collect();
+    if !obstacles.is_empty() {
+        refuse!("no command was run: {}", obstacles.join(". "));
     }
     Ok(())
 }
@@ -155,7 +158,8 @@ fn prepare<'a>(
             drain,
             command,
             is_own: own == Some(node),
-            must_be_empty: !args.options.allow_shutdown,
+            digest: args.digest(),
+            must_be_empty: args.drain.is_some() || !args.options().allow_shutdown,
             must_reboot: !args.no_reboot,
         });
     }
@@ -186,7 +190,7 @@ fn plan(args: &Args, snapshot: &ClusterSnapshot, turns: &[Turn<'_>]) -> Text {
     text.verdict(snapshot.cluster.name_any(), Tone::Progress, order);
     text.table(["NODE", "COMMAND", "RUNNING GUESTS"], &rows);
     for turn in turns {
-        for effect in guests::effects(snapshot, turn.node, args.leaving(snapshot)) {
+        for effect in args.effects(snapshot, turn.node) {
             text.line(effect);
         }
     }
@@ -194,7 +198,7 @@ fn plan(args: &Args, snapshot: &ClusterSnapshot, turns: &[Turn<'_>]) -> Text {
         text.line("The second command of a node runs only if no guest is left there.");
     }
     if turns.iter().any(|turn| guests::has_osds(snapshot, turn.node)) {
-        text.line(if args.options.no_noout {
+        text.line(if args.options().no_noout {
             "Ceph moves the data of a node that is down for ten minutes."
         } else {
             "Each node's OSDs get Ceph's flag noout until they are back."
@@ -204,7 +208,14 @@ fn plan(args: &Args, snapshot: &ClusterSnapshot, turns: &[Turn<'_>]) -> Text {
 }
 
 fn require_no_other_run(args: &Args, cluster: &PveCluster) -> anyhow::Result<()> {
+    open_run::require_no_run(cluster)?;
+    let has_other_command =
+        cluster.annotations().get(COMMAND).is_some_and(|it| *it != args.digest());
     match cluster.annotations().get(REMAINING) {
+        Some(left) if args.resume && has_other_command && !left.is_empty() => refuse!(
+            "the finished nodes have run another command (remaining: {left}); to run this one on all \
+             nodes, pass --restart in place of --resume"
+        ),
         Some(left) if !args.resume && !args.restart && left.is_empty() => refuse!(
             "another run has not seen its last node return; to end that run, add --resume or --restart after `each`"
         ),
@@ -220,7 +231,9 @@ async fn take_turns(args: &Args, gate: &Gate, turns: &[Turn<'_>]) -> anyhow::Res
     let stored = cluster.annotations().get(REMAINING);
     let nodes: Vec<String> = turns.iter().map(|turn| turn.node.to_owned()).collect();
     gate.annotate(|now| {
-        require_no_other_run(args, now).map(|()| json!({REMAINING: nodes.join(",")}))
+        require_no_other_run(args, now)?;
+        let digest = now.annotations().get(COMMAND).filter(|_| args.resume);
+        Ok(json!({REMAINING: nodes.join(","), COMMAND: digest}))
     })
     .await?;
     // The interrupted run may have left a node with the permission, or on its way back.
@@ -239,8 +252,8 @@ async fn take_turns(args: &Args, gate: &Gate, turns: &[Turn<'_>]) -> anyhow::Res
         refuse!("{why}. When that is fixed, {RESUME}.")
     };
     interruption::leaves(format!(
-        "the run has not ended. To go on, {RESUME}. To give a node's permission back, run `{}`",
-        gate.end_command()
+        "the run has not ended. To go on, {RESUME}. To give up, run `kubectl pvecm {}`",
+        cluster.maintenance_command("abort")
     ));
     match held {
         Some(node) if kept.is_some() => gate.keep(node).await.or_else(stops)?,
@@ -248,10 +261,6 @@ async fn take_turns(args: &Args, gate: &Gate, turns: &[Turn<'_>]) -> anyhow::Res
         None => {}
     }
     for (at, turn) in turns.iter().enumerate() {
-        // The earlier turns may have moved guests here, and a script has seen no plan.
-        let snapshot = gate.snapshot().await?;
-        let effects = guests::effects(&snapshot, turn.node, args.leaving(&snapshot));
-        effects.into_iter().try_for_each(output::say)?;
         let has_permission = at == 0 && kept.is_some();
         turn.take(gate, has_permission, &nodes[at + 1..]).await.or_else(stops)?;
     }

@@ -1,20 +1,23 @@
 //! Requests the permission through the annotations of the `PveCluster`, and follows the operator's answer.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Context as _;
 use kube::api::Patch;
 use kube::{Api, ResourceExt as _};
+use pvecm_core::rollout::maintenance::Options;
 use pvecm_core::rollout::maintenance::comeback::CEPH;
-use pvecm_core::rollout::maintenance::harm::Harm;
+use pvecm_core::situation::guest_table::named_guests;
 use pvecm_crds::PveCluster;
-use pvecm_crds::maintenance::{Maintenance, MaintenanceState, WITHOUT_ANNOTATION};
+use pvecm_crds::maintenance::{
+    Maintenance, MaintenanceState, RETRY_ANNOTATION, WITHOUT_ANNOTATION,
+};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::guests::{self, Leaving, comma_list};
-use super::options::Options;
+use super::open_run;
+use super::options::request;
 use crate::commands::spec::nodes::host_of;
 use crate::connection::field_owner::own_patch;
 use crate::connection::{Connection, completion};
@@ -25,8 +28,11 @@ use crate::input::{duration, object_name};
 use crate::output::{self, interruption};
 use crate::source::live::ClusterSnapshot;
 
+/// The hosts may report the failure of a migration before they report that it was not needed.
+const STUCK_FOR: Duration = Duration::from_secs(5);
+
 /// The flags of all `maintenance` commands.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Clone, clap::Args)]
 pub struct Flags {
     /// The cluster [default: the only one].
     #[arg(long = "in", value_name = "CLUSTER")]
@@ -56,6 +62,10 @@ impl Gate {
         Self { editor, timeout: flags.timeout, options: Options::default() }
     }
 
+    pub fn with(self, options: Options) -> Self {
+        Self { options, ..self }
+    }
+
     /// Repeats a request while the API server is down. It may run on the node, or in one of its guests.
     pub async fn retry<T>(
         &self,
@@ -64,8 +74,8 @@ impl Gate {
         self.editor.follower(self.timeout).on_stderr().retry(request).await
     }
 
-    pub async fn cluster(&self) -> anyhow::Result<PveCluster> {
-        self.retry(|| self.editor.cluster()).await
+    pub async fn cluster(&self) -> anyhow::Result<Box<PveCluster>> {
+        Box::pin(self.retry(|| self.editor.cluster())).await.map(Box::new)
     }
 
     pub async fn snapshot(&self) -> anyhow::Result<ClusterSnapshot> {
@@ -97,17 +107,14 @@ impl Gate {
             let patched = api.patch(&self.editor.name, &own_patch(), &Patch::Merge(patch)).await;
             patched.map(drop).context("cannot annotate the PveCluster")
         };
-        self.retry(|| wait::without_conflict(&attempt)).await
+        Box::pin(self.retry(|| wait::without_conflict(&attempt))).await
     }
 
     /// Gets the permission, or ends the command at the first refusal.
     pub async fn begin_at_once(&self, node: &str) -> anyhow::Result<()> {
         let snapshot = self.snapshot().await?;
         host_of(&snapshot.cluster.spec, node)?;
-        if self.options.allow_shutdown {
-            let leaving = Leaving::new(&snapshot, self.options, false);
-            guests::effects(&snapshot, node, leaving).into_iter().for_each(output::note);
-        }
+        open_run::require_no_run(&snapshot.cluster)?;
         interruption::leaves(format!(
             "{node} keeps its request to go down, and no change starts; end that with `{}`",
             self.end_command()
@@ -137,32 +144,23 @@ impl Gate {
                 )
             }
             (None, _) => {
-                let mut request = self.options.annotations(Some(node));
+                let mut request = request(self.options, Some(node));
                 request[WITHOUT_ANNOTATION] = Value::Null;
                 Ok(request)
             }
         })
         .await?;
         let began = Instant::now();
-        // These do not pass by themselves.
-        let of_ha = guests::obstacles_of_ha(&snapshot, node);
-        let is_final = |why: &String| began.elapsed() >= patience || of_ha.contains(why);
         let decided = self.follow(|now| match now.filter(|it| it.node == node)? {
             it if it.state == MaintenanceState::Granted => Some(Ok(())),
-            it => (it.state == MaintenanceState::Refused && is_final(&it.message))
-                .then(|| Err(Refusal(it.message.clone()))),
+            it if it.state == MaintenanceState::Refused => {
+                let is_final = it.is_stuck || began.elapsed() >= patience;
+                is_final.then(|| Err(Refusal(it.message.clone())))
+            }
+            _ => None,
         });
-        let Err(why) = decided.await? else { return self.mention_noout(node).await };
-        let way_out = if of_ha.contains(&why.0) {
-            "; shut down what cannot move, or pass --no-ha --allow-shutdown"
-        } else if let Some(Harm::Shutdown(..) | Harm::NotKnown(_)) =
-            guests::harm(&self.snapshot().await?, node, self.options)
-                .filter(|harm| harm.to_string() == why.0)
-        {
-            "; migrate the guests first, or pass --allow-shutdown"
-        } else {
-            self.way_past_ceph(&why.0).await?
-        };
+        let Err(why) = decided.await? else { return self.mention_effects(node).await };
+        let way_out = self.way_past_ceph(&why.0).await?;
         self.withdraw(node).await?;
         // The next request must not find this answer.
         let is_answer = |it: &Maintenance| it.node == node && it.state == MaintenanceState::Refused;
@@ -173,7 +171,7 @@ impl Gate {
 
     /// Goes on with a permission that was given earlier. HA moves no guest afterwards.
     pub async fn keep(&self, node: &str) -> anyhow::Result<()> {
-        self.annotate(|_| Ok(self.options.annotations(Some(node)))).await
+        self.annotate(|_| Ok(request(self.options, Some(node)))).await
     }
 
     /// The end of the message, if the operator has passed on an agent's report that Ceph objects.
@@ -192,14 +190,25 @@ impl Gate {
         Ok("")
     }
 
-    async fn mention_noout(&self, node: &str) -> anyhow::Result<()> {
-        let snapshot = self.snapshot().await?;
-        match snapshot.cluster.maintenance().map(|it| it.noout_osds.join(", ")) {
-            Some(osds) if !osds.is_empty() => {
-                output::say(format!("{node}: noout is set on {osds}"))
-            }
-            _ => Ok(()),
+    async fn mention_effects(&self, node: &str) -> anyhow::Result<()> {
+        let cluster = self.cluster().await?;
+        let Some(held) = cluster.maintenance() else { return Ok(()) };
+        let mut by_target: BTreeMap<Option<&str>, BTreeSet<u32>> = BTreeMap::new();
+        for it in held.guests.iter().flat_map(|guests| &guests.moves) {
+            by_target.entry(it.target.as_deref()).or_default().insert(it.guest);
         }
+        for (target, ids) in by_target {
+            match target {
+                Some(target) => {
+                    output::say(format!("{node}: moved {} to {target}", named_guests(&ids)))?;
+                }
+                None => output::say(format!("{node}: still runs {}", named_guests(&ids)))?,
+            }
+        }
+        if held.noout_osds.is_empty() {
+            return Ok(());
+        }
+        output::say(format!("{node}: noout is set on {}", held.noout_osds.join(", ")))
     }
 
     /// Waits until the operator would give the present permission again.
@@ -221,20 +230,28 @@ impl Gate {
         let cluster = self.cluster().await?;
         let node = cluster.maintenance_request().or_else(|| Some(&cluster.maintenance()?.node));
         let node = node.context("no node is in maintenance")?;
+        if cluster.maintenance_run().is_some_and(|run| run.requested_node().is_some()) {
+            open_run::require_no_run(&cluster)?;
+        }
         if !without.is_empty() {
             require_recorded(&cluster, without)?;
             let mut waived = cluster.waived_in_maintenance();
             waived.extend(without.iter().cloned());
-            self.annotate(|_| Ok(json!({WITHOUT_ANNOTATION: comma_list(&waived)}))).await?;
+            let waived = Vec::from_iter(waived).join(",");
+            self.annotate(|_| Ok(json!({WITHOUT_ANNOTATION: waived}))).await?;
         }
-        self.end(node).await?;
-        let advice = guests::start_advice(&self.snapshot().await?, &staying_off(&cluster), None);
-        advice.into_iter().try_for_each(output::say)
+        self.end(node).await
     }
 
     /// Gives the permission back, and waits until the node is healthy.
     pub async fn end(&self, node: &str) -> anyhow::Result<()> {
         self.withdraw(node).await?;
+        let cluster = self.cluster().await?;
+        if cluster.maintenance().is_some_and(|held| held.is_returning() && held.is_stuck) {
+            let retry = cluster.annotations().get(RETRY_ANNOTATION).and_then(|it| it.parse().ok());
+            let retry: u32 = retry.unwrap_or(0);
+            self.annotate(|_| Ok(json!({RETRY_ANNOTATION: (retry + 1).to_string()}))).await?;
+        }
         self.await_return(node).await
     }
 
@@ -244,8 +261,10 @@ impl Gate {
         let result = ended.await?;
         let cluster = self.cluster().await?;
         let Err(why) = result else {
-            if cluster.annotations().contains_key(WITHOUT_ANNOTATION) {
-                self.annotate(|_| Ok(json!({WITHOUT_ANNOTATION: null}))).await?;
+            let used = [WITHOUT_ANNOTATION, RETRY_ANNOTATION];
+            if used.iter().any(|name| cluster.annotations().contains_key(*name)) {
+                self.annotate(|_| Ok(json!({WITHOUT_ANNOTATION: null, RETRY_ANNOTATION: null})))
+                    .await?;
             }
             return output::say(format!("the maintenance of {node} has ended"));
         };
@@ -257,6 +276,10 @@ impl Gate {
             ));
         }
         match held.map(|it| it.missing.join(",")).filter(|missing| !missing.is_empty()) {
+            Some(missing) if held.is_some_and(|it| it.is_stuck) => refuse!(
+                "{node} is up, but {why}. When that is fixed, run `{0}`. To go on without it, run `{0} --without {missing}`",
+                self.end_command()
+            ),
             Some(missing) => refuse!(
                 "{node} is up, but {why}; start what is missing, or go on without it: `{} --without {missing}`",
                 self.end_command()
@@ -271,17 +294,19 @@ impl Gate {
     /// Gives the permission back. A request for another node stays.
     pub async fn withdraw(&self, node: &str) -> anyhow::Result<()> {
         let own = |cluster: &PveCluster| cluster.maintenance_request() == Some(node);
-        let withdrawn = Options::default().annotations(None);
+        let withdrawn = request(Options::default(), None);
         self.annotate(|it| Ok(if own(it) { withdrawn.clone() } else { json!({}) })).await
     }
 
-    /// Prints what the operator waits for, until `result` has one or the time is up.
+    /// Prints what the operator waits for, until `result` has one or the time is up. A migration may
+    /// take any time, and one that has failed ends the wait.
     async fn follow(
         &self,
         result: impl Fn(Option<&Maintenance>) -> Option<Result<(), Refusal>>,
     ) -> anyhow::Result<Result<(), Refusal>> {
         let mut follower = self.editor.follower(self.timeout).on_stderr();
         let mut awaited = "pvecm-operator has not answered".to_owned();
+        let mut stuck_since = None;
         while let Some(cluster) = follower.next_cluster().await? {
             if let Some(result) = result(cluster.maintenance()) {
                 return Ok(result);
@@ -289,6 +314,14 @@ impl Gate {
             if let Some(now) = cluster.maintenance().filter(|it| !it.message.is_empty()) {
                 follower.report(format!("waiting: {}", now.message))?;
                 awaited.clone_from(&now.message);
+                stuck_since = now.is_stuck.then(|| stuck_since.unwrap_or_else(Instant::now));
+                if stuck_since.is_some_and(|since| since.elapsed() >= STUCK_FOR) {
+                    break;
+                }
+                if now.guests.as_ref().is_some_and(|it| !it.orders.is_empty()) {
+                    follower.extend();
+                    continue;
+                }
                 if !now.missing.is_empty() {
                     follower.report_delay(format!(
                         "if that is to stay so, run `{} --without {}`",
@@ -302,22 +335,13 @@ impl Gate {
     }
 }
 
-/// The guests of the node in maintenance that nothing starts after a boot.
-pub fn staying_off(cluster: &PveCluster) -> BTreeSet<u32> {
-    let before = cluster.maintenance().and_then(|held| held.before.as_ref());
-    before
-        .into_iter()
-        .flat_map(|it| &it.staying_off)
-        .filter_map(|id| u32::try_from(*id).ok())
-        .collect()
-}
-
 fn require_recorded(cluster: &PveCluster, names: &[String]) -> anyhow::Result<()> {
     let mut recorded = BTreeSet::from([CEPH.to_owned()]);
     if let Some(before) = cluster.maintenance().and_then(|held| held.before.as_ref()) {
         recorded.extend(before.guests.iter().chain(&before.other_guests).map(i32::to_string));
         recorded.extend(before.ceph_daemons.iter().cloned());
     }
+    recorded.extend(cluster.maintenance().into_iter().flat_map(|held| held.missing.clone()));
     match names.iter().find(|name| !recorded.contains(*name)) {
         Some(name) => anyhow::bail!(
             "--without {name}: that did not run before the maintenance; name a guest's ID, a daemon \

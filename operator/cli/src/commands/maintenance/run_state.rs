@@ -1,50 +1,50 @@
 //! What a run of `maintenance each` keeps in the annotations of the `PveCluster`, to be resumed.
 
-use std::collections::BTreeSet;
-
 use kube::ResourceExt as _;
 use pvecm_crds::PveCluster;
-use serde_json::json;
+pub use pvecm_crds::maintenance::REMAINING_ANNOTATION as REMAINING;
+use serde_json::{Value, json};
 
-use super::guests::{comma_list, start_advice};
-use super::permission::{Gate, staying_off};
+use super::permission::Gate;
 use crate::output;
 
-/// The nodes whose command has not succeeded yet. It exists until the run has ended.
-pub const REMAINING: &str = "pvecm.io/maintenance-remaining";
-/// The guests that ran on a node at its turn, and that nothing starts after a boot.
+/// The digest of the command that the finished nodes have run. The command itself may have a secret.
+pub const COMMAND: &str = "pvecm.io/maintenance-command";
+/// The guests that a run of 0.3.0 has left off.
 const STAYING_OFF: &str = "pvecm.io/maintenance-staying-off";
 
-fn noted_guests(cluster: &PveCluster) -> BTreeSet<u32> {
-    let noted = cluster.annotations().get(STAYING_OFF).into_iter().flat_map(|it| it.split(','));
-    noted.filter_map(|id| id.parse().ok()).collect()
+/// At the end of the line, the option would become a word of the administrator's command.
+pub const RESUME: &str = "repeat the command with --resume after `each`";
+
+pub fn is_open(cluster: &PveCluster) -> bool {
+    cluster.annotations().contains_key(REMAINING)
 }
 
-/// Call while a node has the permission. The operator forgets its guests when it is back.
-pub async fn note_guests(gate: &Gate) -> anyhow::Result<()> {
-    gate.annotate(|cluster| {
-        let all = &noted_guests(cluster) | &staying_off(cluster);
-        Ok(json!({STAYING_OFF: (!all.is_empty()).then(|| comma_list(all))}))
-    })
-    .await
-}
-
-/// Lists the guests that the run has left off, or will once a node is `going_down`.
-pub async fn list_stopped_guests(gate: &Gate, going_down: Option<&str>) -> anyhow::Result<()> {
-    let snapshot = gate.snapshot().await?;
-    let lines = start_advice(&snapshot, &noted_guests(&snapshot.cluster), going_down);
-    lines.into_iter().try_for_each(output::say)
+fn forgotten() -> Value {
+    json!({REMAINING: null, COMMAND: null, STAYING_OFF: null})
 }
 
 /// Ends the run, unless another one has begun.
 pub async fn finish(gate: &Gate) -> anyhow::Result<()> {
     output::say("all nodes are done and healthy")?;
-    list_stopped_guests(gate, None).await?;
+    if let Some(ids) = gate.cluster().await?.annotations().get(STAYING_OFF) {
+        output::say(format!("These guests have no `onboot`, and may still be off: {ids}"))?;
+    }
     gate.annotate(|cluster| {
         let is_over = cluster.annotations().get(REMAINING).is_none_or(String::is_empty);
-        Ok(if is_over { json!({REMAINING: null, STAYING_OFF: null}) } else { json!({}) })
+        Ok(if is_over { forgotten() } else { json!({}) })
     })
     .await
+}
+
+/// Forgets the run, and ends the maintenance of its present node.
+pub async fn abort(gate: &Gate) -> anyhow::Result<()> {
+    gate.annotate(|_| Ok(forgotten())).await?;
+    let cluster = gate.cluster().await?;
+    if cluster.maintenance_request().is_some() || cluster.maintenance().is_some() {
+        gate.end_current(&[]).await?;
+    }
+    output::say("the run of `maintenance each` was aborted")
 }
 
 #[cfg(test)]
@@ -65,8 +65,7 @@ mod tests {
             assert_eq!(cluster.maintenance_request(), Some("n3"));
             assert_eq!(cluster.annotations()[NOOUT_ANNOTATION], "true");
             assert_eq!(cluster.annotations()[REMAINING], "n3,n2");
-            assert_eq!(noted_guests(&cluster), [104].into());
-            assert_eq!(staying_off(&cluster), [104].into());
+            assert_eq!(cluster.annotations()[STAYING_OFF], "104");
         }
     }
 }

@@ -9,7 +9,7 @@ use super::drain::{drain, require_empty};
 use super::node_command::{ADDRESS, NodeCommand};
 use super::own_node;
 use super::permission::Gate;
-use super::run_state::{self, REMAINING};
+use super::run_state::{COMMAND, REMAINING};
 use crate::exit::refuse;
 use crate::output;
 use crate::source::live;
@@ -23,6 +23,8 @@ pub struct Turn<'a> {
     pub host: String,
     pub drain: Option<NodeCommand>,
     pub command: NodeCommand,
+    /// The digest of the command with its placeholders.
+    pub digest: String,
     /// This process and the server run on the node.
     pub is_own: bool,
     /// The command must not run while a guest does.
@@ -44,7 +46,6 @@ impl Turn<'_> {
         if !has_permission {
             Box::pin(gate.begin(node, gate.timeout)).await?;
         }
-        run_state::note_guests(gate).await?;
         if let Some(command) = &self.drain {
             drain(gate, node, command).await?;
         }
@@ -55,7 +56,7 @@ impl Turn<'_> {
             output::say(format!("{node}: no guest runs there"))?;
         }
         self.run_command(gate).await?;
-        gate.annotate(|_| Ok(json!({REMAINING: later.join(",")}))).await?;
+        gate.annotate(|_| Ok(json!({REMAINING: later.join(","), COMMAND: self.digest}))).await?;
         gate.end(node).await
     }
 
@@ -63,7 +64,6 @@ impl Turn<'_> {
         let Self { node, command, .. } = self;
         let boot_id = self.read_host(gate).await?.and_then(|host| host.status?.boot_id);
         if self.is_own {
-            run_state::list_stopped_guests(gate, Some(node)).await?;
             own_node::remember(gate, node)?;
         }
         let result = command.run(node).await?;

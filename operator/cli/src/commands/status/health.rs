@@ -6,6 +6,7 @@ use pvecm_core::reason::{Cause, is_progress, repeats_a_problem};
 use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::condition::{kind, reason};
+use pvecm_crds::maintenance::Maintenance;
 use pvecm_crds::problem::Severity;
 
 use crate::output::render::problems;
@@ -76,7 +77,7 @@ impl Health {
     /// The verdict without an incident, if a node may be down.
     fn or_planned(self, status: &PveClusterStatus) -> Self {
         let Some(node) = status.excused_node() else { return self };
-        let lacks_something = status.maintenance.iter().any(|it| !it.missing.is_empty());
+        let lacks_something = status.maintenance.iter().any(Maintenance::lacks_something);
         if lacks_something && matches!(self.level, Level::Healthy | Level::Changing) {
             return Self::new(
                 Level::Warning,

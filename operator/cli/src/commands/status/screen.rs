@@ -7,9 +7,11 @@ use pvecm_crds::PveCluster;
 use pvecm_crds::cluster::{Drifted, LinkFault, NodeStatus, PveClusterStatus, QuorumStatus};
 use pvecm_crds::condition::kind;
 use pvecm_crds::host::LinkClass;
+use pvecm_crds::maintenance::REMAINING_ANNOTATION;
 use pvecm_crds::problem::Problem;
 
 use super::health::{self, Health, condition, offline_members};
+use crate::commands::maintenance::open_run;
 use crate::output::render::verdict::{add_accepted, trial_facts};
 use crate::output::render::{absence, problems};
 use crate::output::{Text, Tone};
@@ -128,11 +130,12 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
         .flat_map(|plan| plan.waiting.iter().filter(|entry| !plan.notes.contains(entry)))
         .enumerate();
     facts.extend(later.map(|(index, step)| (if index == 0 { "Later" } else { "" }, step.clone())));
+    facts.extend(run_facts(cluster));
     facts.extend(status.maintenance.iter().map(|it| {
         let why = if it.message.is_empty() { String::new() } else { format!(": {}", it.message) };
         ("Maintenance", format!("{}, {:?}{why}", it.node, it.state))
     }));
-    let missing = status.maintenance.iter().filter(|it| !it.missing.is_empty());
+    let missing = status.maintenance.iter().filter(|it| it.lacks_something());
     facts.extend(missing.map(|it| {
         let end = format!(
             "kubectl pvecm maintenance end --in {} -n {} --without {}",
@@ -145,6 +148,25 @@ fn progress(cluster: &PveCluster, status: &PveClusterStatus) -> Vec<(&'static st
     let paused = condition(status, kind::PAUSED).filter(|paused| paused.status == "True");
     facts.extend(paused.map(|paused| ("Paused", paused.message.clone())));
     facts.extend(status.warnings.iter().map(|warning| ("Warning", warning.clone())));
+    facts
+}
+
+/// A run that has not ended, or the result of the last one for a day.
+fn run_facts(cluster: &PveCluster) -> Vec<(&'static str, String)> {
+    let mut facts = Vec::new();
+    if let Some(run) = open_run::shown(cluster) {
+        facts.push(("Run", run.summary()));
+        if run.has_ended() {
+            facts.extend(run.report.iter().map(|line| ("", line.clone())));
+        } else {
+            facts.push(("", open_run::next_steps(cluster, run)));
+        }
+    }
+    if let Some(left) = cluster.annotations().get(REMAINING_ANNOTATION) {
+        let abort = cluster.maintenance_command("abort");
+        facts.push(("Run", format!("`maintenance each` has not ended (remaining: {left})")));
+        facts.push(("", format!("To give it up, run `kubectl pvecm {abort}`")));
+    }
     facts
 }
 

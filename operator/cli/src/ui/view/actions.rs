@@ -7,22 +7,21 @@ use ipnet::IpNet;
 use kube::ResourceExt as _;
 use maud::{Markup, html};
 use pvecm_core::health::Code;
-use pvecm_core::rollout::maintenance::harm::Harm;
+use pvecm_core::rollout::maintenance::Options;
 use pvecm_core::whatif::Asked;
 use pvecm_crds::cluster::Node;
 
 use super::buttons::Buttons;
 use super::widgets::{bullets, card, plain, prose};
 use crate::commands::host::absence::AWAY_EFFECT;
-use crate::commands::maintenance::Options;
-use crate::commands::maintenance::guests::{Leaving, effects, harm, has_osds};
+use crate::commands::maintenance::guests::{forecast, has_osds, online_nodes};
 use crate::commands::spec::accept::STILL_LISTED;
 use crate::commands::whatif::{Cluster, predict};
 use crate::exit::failure::describe;
 use crate::output::render::affected::{link_in, shared_networks};
 use crate::source::live::{self, ClusterSnapshot, management_address};
 use crate::source::plan;
-use crate::ui::action::{Action, Kind};
+use crate::ui::action::{Action, CONSENTS, Kind};
 use crate::ui::page::View;
 
 pub fn form(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, action: &Action) -> Markup {
@@ -34,9 +33,11 @@ pub fn form(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, action: &Action) -
         snapshot.hosts.values().any(|it| it.name_any() == node.host() && live::is_connected(it))
     };
     // A checkbox that is cleared sends nothing, so the address must not keep its value.
-    let cleared = action.clone().with("allow-shutdown", "").with("without", "");
+    let cleared = action.clone().with("without", "");
+    let cleared = CONSENTS.iter().fold(cleared, |action, (name, _)| action.with(name, ""));
     let target = buttons.id.page(View::Action(cleared));
-    let shows_plan = kind == Kind::AddLink || kind.asks_by_itself();
+    let shows_plan =
+        matches!(kind, Kind::AddLink | Kind::Upgrade | Kind::Reboot) || kind.asks_by_itself();
     let content = html! {
         @if needs_node && !has_node {
             p { "Choose the node." }
@@ -59,20 +60,43 @@ pub fn form(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, action: &Action) -
 }
 
 fn begin_maintenance(snapshot: &ClusterSnapshot, action: &Action, node: &str) -> Markup {
-    let leaving = Leaving::new(snapshot, Options::default(), false);
-    let harm = harm(snapshot, node, Options::default());
     html! {
         p.lead { "Without " (node) ": " (prose(&without(snapshot, node))) }
         p { "The node may go down if the other nodes are healthy and keep quorum, and HA and Ceph agree." }
-        p { "HA moves its guests away first. No change starts until you end the maintenance." }
+        p { "Its guests move away first. No change starts until you end the maintenance." }
         @if has_osds(snapshot, node) { p { "The node's OSDs get Ceph's flag noout until they are back." } }
-        @for line in effects(snapshot, node, leaving) { p { (prose(&line)) "." } }
-        @if let Some(Harm::Shutdown(..) | Harm::NotKnown(_)) = harm {
-            label.choice {
-                input type="checkbox" name="allow-shutdown" checked[action.field("allow-shutdown").is_some()];
-                "Go on although a reboot would shut guests down"
+        @for line in forecast(snapshot, node, action.options()).effects { p { (prose(&line)) "." } }
+        (consents(snapshot, action, &[node]))
+    }
+}
+
+/// The checkboxes that these nodes may need, below the reasons for them.
+fn consents(snapshot: &ClusterSnapshot, action: &Action, nodes: &[&str]) -> Markup {
+    let forecasts = nodes.iter().map(|node| forecast(snapshot, node, Options::default()));
+    let obstacles: Vec<String> = forecasts.flat_map(|it| it.obstacles).collect();
+    let spec = &snapshot.cluster.spec;
+    let is_pair =
+        spec.nodes.len() == 2 && spec.quorum.as_ref().is_none_or(|it| it.device.is_none());
+    let is_offered =
+        |name| if name == "allow-quorum-loss" { is_pair } else { !obstacles.is_empty() };
+    html! {
+        @for line in &obstacles { p { (prose(line)) "." } }
+        @for (name, label) in CONSENTS {
+            @if is_offered(name) {
+                label.choice {
+                    input type="checkbox" name=(name) checked[action.field(name).is_some()];
+                    (label) " (" code { "--" (name) } ")"
+                }
             }
         }
+    }
+}
+
+fn start_run(snapshot: &ClusterSnapshot, action: &Action, lead: &str) -> Markup {
+    html! {
+        p.lead { (lead) }
+        p { "Each node's guests migrate away and back. All nodes are checked before you are asked." }
+        (consents(snapshot, action, &online_nodes(snapshot)))
     }
 }
 
@@ -83,7 +107,7 @@ fn end_maintenance(snapshot: &ClusterSnapshot) -> Markup {
     html! {
         p.lead { (plain(&held.node)) " gives back its permission to go down." }
         p { "Changes can start again as soon as the node is healthy." }
-        p { "The maintenance ends when the guests and Ceph daemons that ran before it run again." }
+        p { "Its guests come home. The maintenance ends when they and the Ceph daemons run again." }
         @if !held.missing.is_empty() {
             label.choice {
                 input type="checkbox" name="without" value=(held.missing.join(","));
@@ -122,6 +146,19 @@ fn effect(snapshot: &ClusterSnapshot, action: &Action) -> Markup {
         },
         Kind::BeginMaintenance => begin_maintenance(snapshot, action, &node),
         Kind::EndMaintenance => end_maintenance(snapshot),
+        Kind::Upgrade => start_run(
+            snapshot,
+            action,
+            "One node after the other is upgraded, and reboots if it needs to.",
+        ),
+        Kind::Reboot => start_run(snapshot, action, "One node after the other reboots."),
+        Kind::ResumeRun => html! {
+            p.lead { "The run goes on where it has stopped. A new run shows its plan first." }
+        },
+        Kind::AbortRun => html! {
+            p.lead { "No further node is touched. The guests of the present node come home." }
+            p { "An installation or a migration that has begun is completed first." }
+        },
         Kind::AddLink => networks(snapshot, action),
         Kind::Retry => retried(snapshot),
         Kind::Repair

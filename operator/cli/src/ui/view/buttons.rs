@@ -164,6 +164,8 @@ fn action_for(means: &Means) -> Option<Action> {
             Action::from(Kind::BeginMaintenance).with("node", node)
         }
         ["maintenance", "end", ..] => Kind::EndMaintenance.into(),
+        ["maintenance", "resume", ..] => Kind::ResumeRun.into(),
+        ["maintenance", "abort", ..] => Kind::AbortRun.into(),
         ["host", "away", node, ..] => Action::from(Kind::Away).with("node", node),
         ["host", "back", node, ..] => Action::from(Kind::Back).with("node", node),
         _ => return None,

@@ -2,6 +2,7 @@
 
 use kube::ResourceExt as _;
 use maud::{Markup, html};
+use pvecm_core::rollout::maintenance::run::{Run, RunKind};
 use pvecm_crds::PveChange;
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::condition::reason;
@@ -9,6 +10,7 @@ use pvecm_crds::condition::reason;
 use super::buttons::{Buttons, has_waiting_repair};
 use super::changes;
 use super::widgets::{card, plain, prose};
+use crate::commands::maintenance::open_run;
 use crate::dialogue::earlier::Earlier;
 use crate::output::render::affected;
 use crate::source::live::ClusterSnapshot;
@@ -34,18 +36,43 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, status: &PveCluste
                 }
             }))
         }
+        @if let Some(run) = open_run::shown(&snapshot.cluster) {
+            (run_card(buttons, run))
+        }
         @if let Some(node) = snapshot.cluster.maintenance_request() {
             (card("maintenance", &format!("{} is in maintenance", plain(node)), &html! {
                 p { "No change starts, and no other node gets the permission to go down." }
                 p.buttons { (buttons.one(Kind::EndMaintenance)) }
             }))
-        } @else if let Some(held) = status.maintenance.as_ref().filter(|it| !it.missing.is_empty()) {
+        } @else if let Some(held) = status.maintenance.as_ref().filter(|it| it.lacks_something()) {
             (card("maintenance", &format!("The maintenance of {} has not ended", plain(&held.node)), &html! {
                 p { (plain(&held.node)) " is up, but " (prose(&held.message)) "." }
                 p.buttons { (buttons.one(Kind::EndMaintenance)) }
             }))
         }
     }
+}
+
+fn run_card(buttons: Buttons<'_>, run: &Run) -> Markup {
+    let title = match run.request.kind {
+        RunKind::Upgrade => "Upgrade of the nodes",
+        RunKind::Reboot => "Rolling reboot",
+    };
+    card(
+        "rolling",
+        title,
+        &html! {
+            p.lead { (prose(&run.summary().replacen('t', "T", 1))) "." }
+            @if !run.report.is_empty() { ul { @for line in &run.report { li { (prose(line)) } } } }
+            @if !run.has_ended() {
+                p.hint { "Remaining: " (plain(&run.remaining.join(", "))) }
+                p.buttons {
+                    @if !run.is_active() { (buttons.one(Kind::ResumeRun)) }
+                    (buttons.one(Kind::AbortRun))
+                }
+            }
+        },
+    )
 }
 
 /// `undo` declines a change only if that comes from the last edit. Otherwise it would take back an

@@ -3,6 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use maud::{Markup, html};
+use pvecm_core::rollout::maintenance::run::Run;
 use pvecm_crds::PveHost;
 use pvecm_crds::cluster::PveClusterStatus;
 
@@ -26,9 +27,12 @@ pub fn view(
     topology: &Topology,
 ) -> Markup {
     let current = measure::current(snapshot);
-    let is_busy = status.maintenance.is_some() || buttons.cluster.maintenance_request().is_some();
+    let is_busy = status.maintenance.is_some()
+        || buttons.cluster.maintenance_request().is_some()
+        || buttons.cluster.maintenance_run().is_some_and(Run::is_under_way);
     let has_margin = status.quorum.as_ref().is_some_and(|quorum| quorum.failures_survived > 0);
-    let has_buttons = buttons.are_shown() && has_margin && !is_busy;
+    let may_run = buttons.are_shown() && !is_busy && status.nodes.iter().any(|it| it.online);
+    let has_buttons = may_run && has_margin;
     let columns = &COLUMNS[..COLUMNS.len() - usize::from(!has_buttons)];
     let rows = html! {
         @for node in &topology.nodes {
@@ -50,7 +54,10 @@ pub fn view(
             }
         }
     };
-    table(columns, &rows)
+    html! {
+        (table(columns, &rows))
+        @if may_run { p.buttons { (buttons.one(Kind::Upgrade)) (buttons.one(Kind::Reboot)) } }
+    }
 }
 
 /// `host` is `None` without a current report.

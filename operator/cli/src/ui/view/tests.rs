@@ -164,6 +164,22 @@ fn a_sentence_gets_its_capital_but_a_name_does_not() {
 }
 
 #[test]
+fn a_run_is_shown_with_the_buttons_that_fit_its_state() {
+    let html = |state: &str| {
+        let mut cluster = fake::reported("AsWanted", "Quorate");
+        cluster["status"]["maintenanceRun"] = json!({"request": {"generation": 1, "kind": "Upgrade"},
+            "state": state, "step": "Install", "message": "n2: installing the packages", "token": 1,
+            "sinceSeconds": 1, "remaining": ["n2"], "isAnnounced": true});
+        status(&cluster, Powers::Act)
+    };
+    let running = html("Running");
+    assert!(running.contains("The upgrade is running: n2") && running.contains("do=AbortRun"));
+    assert!(!running.contains("do=ResumeRun") && !running.contains("do=Upgrade"));
+    assert!(html("WaitingForApproval").contains("do=ResumeRun"));
+    assert!(!html("Done").contains("The upgrade is done"), "that was long ago");
+}
+
+#[test]
 fn a_maintenance_shows_its_effects_before_and_what_is_missing_after() {
     let connected = json!({"type": "Connected", "status": "True", "reason": "HeartbeatFresh",
                            "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"});
@@ -185,7 +201,7 @@ fn a_maintenance_shows_its_effects_before_and_what_is_missing_after() {
     let form = |action: Action| actions::form(buttons, &snapshot, &action).into_string();
     let begin = |node| form(Action::from(Kind::BeginMaintenance).with("node", node));
     let html = begin("n3");
-    assert!(html.contains("guest 100 would stay off") && html.contains("flag noout"), "{html}");
+    assert!(html.contains("migrate guest 100 live") && html.contains("flag noout"), "{html}");
     assert!(!begin("n2").contains("flag noout"));
     assert!(form(Kind::EndMaintenance.into()).contains("Go on without osd.2"));
 }

@@ -37,13 +37,18 @@ use crate::context::Context;
 use crate::metrics::Unshared;
 use crate::object_key::ClusterKey;
 
+/// A run has timeouts, and waits for times.
+const RUN_RECHECK: Duration = Duration::from_secs(5);
+
 /// When the status changes without a watch event.
 pub fn recheck(seen: &Observation, context: &Context) -> Option<Duration> {
     let now = (context.time)();
     let permission = seen.cluster.as_ref().and_then(|cluster| cluster.maintenance_time_left(now));
     let permission = permission.filter(|left| !left.is_zero());
     let grace = seen.cluster.as_ref().and_then(|cluster| problems::grace_time_left(cluster, now));
-    [quorate::recheck(seen), context.onsets.due_in(&seen.key), permission, grace]
+    let run = seen.cluster.as_ref().and_then(|cluster| cluster.maintenance_run());
+    let run = run.filter(|run| run.is_active()).map(|_| RUN_RECHECK);
+    [quorate::recheck(seen), context.onsets.due_in(&seen.key), permission, grace, run]
         .into_iter()
         .flatten()
         .min()
@@ -77,7 +82,9 @@ pub async fn update(
     if known.into_iter().flatten().any(|known| known.status.as_ref() == Some(&status)) {
         return Ok(());
     }
-    write(&seen.key, &status, context).await?;
+    if !write(cluster, &seen.key, &status, context).await? {
+        return Ok(());
+    }
     events::moved(seen, &status.conditions, context).await;
     events::of_warnings(seen, &status.warnings, context).await;
     let before = cluster.status.as_ref().map_or(&[][..], |it| &it.problems);
@@ -112,6 +119,7 @@ pub async fn update_unobserved(
         met: cluster.status.as_ref().and_then(|status| status.met.clone()),
         changed_settings: cluster.changed_settings().to_vec(),
         maintenance: cluster.maintenance().cloned(),
+        maintenance_run: cluster.maintenance_run().cloned().map(Box::new),
         problem_history: cluster
             .status
             .as_ref()
@@ -124,21 +132,32 @@ pub async fn update_unobserved(
     if cluster.status.as_ref() == Some(&status) {
         return Ok(());
     }
-    write(key, &status, context).await
+    write(&cluster, key, &status, context).await.map(drop)
 }
 
+/// Returns whether the status was written. A maintenance is a record of where the guests belong and of
+/// which nodes have rebooted, so a status that was built from an outdated `cluster` must not replace it.
 async fn write(
+    cluster: &PveCluster,
     key: &ClusterKey,
     status: &PveClusterStatus,
     context: &Context,
-) -> Result<(), ApiError> {
-    let target =
-        Target { namespace: &key.namespace, name: &key.name, version: None, manager: MANAGER };
+) -> Result<bool, ApiError> {
+    let has_record = |it: &PveClusterStatus| {
+        it.maintenance.is_some() || it.maintenance_run.as_ref().is_some_and(|run| !run.has_ended())
+    };
+    let is_guarded = cluster.status.iter().chain([status]).any(has_record);
+    let version = cluster.metadata.resource_version.as_deref().filter(|_| is_guarded);
+    let target = Target { namespace: &key.namespace, name: &key.name, version, manager: MANAGER };
     // Out-of-bounds values from one host must not make the API server refuse the whole status.
     let mut status = pvecm_crds::bounds::cluster_status(status).json;
     // Another field manager owns this list.
     status.as_object_mut().and_then(|fields| fields.remove("changedSettings"));
-    context.access.apply_status::<PveCluster>(target, &status).await.map(drop)
+    match context.access.apply_status::<PveCluster>(target, &status).await {
+        // The watch brings the newer object, and with it another reconcile.
+        Err(error) if is_guarded && error.is_conflict() => Ok(false),
+        written => written.map(|()| true),
+    }
 }
 
 fn cluster_name(cluster: &PveCluster) -> String {
@@ -220,10 +239,12 @@ fn status(
         warnings: warnings(cluster),
         page_url: context.page_url.get().cloned(),
         maintenance: None,
+        maintenance_run: None,
     };
     let mut standing = Standing::from(&status);
     standing.is_undecided = problems.is_undecided;
     status.maintenance = cluster.next_maintenance(&seen.state, &standing, now);
+    status.maintenance_run = seen.state.next_run(&standing, now.as_second()).map(Box::new);
     status
 }
 

@@ -56,6 +56,7 @@ pub fn find(
     found
         .retain(|it| it.code != Code::NodeInHaMaintenance || it.subject.node.as_ref() != moved_for);
     found.extend(cluster.maintenance_problem(now));
+    found.extend(cluster.stopped_run_problem());
     found.extend(seen.settings.problems(cluster, status.is_settled()));
     found.extend(seen.state.removal_problems());
     let is_accepted = |code: Code| cluster.spec.accepted_risks.iter().any(|it| it == code.name());

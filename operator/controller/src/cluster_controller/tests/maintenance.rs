@@ -115,10 +115,10 @@ async fn a_plain_request_uses_the_maintenance_mode_and_noout() {
 
 #[tokio::test(start_paused = true)]
 async fn a_node_with_a_running_guest_is_refused_unless_an_annotation_allows_its_shutdown() {
-    let refused = requested(json!({}), json!([100])).await;
+    let refused = requested(json!({"pvecm.io/maintenance-migration": "false"}), json!([100])).await;
     assert_eq!(refused["state"], "Refused", "{refused}");
     assert!(refused["message"].to_string().contains("n3 runs guest 100"), "{refused}");
-    let allowing = json!({"pvecm.io/maintenance-allow-shutdown": "true"});
+    let allowing = json!({"pvecm.io/maintenance-migration": "false", "pvecm.io/maintenance-allow-shutdown": "true"});
     let allowed = requested(allowing, json!([100])).await;
     assert_ne!(allowed["state"], "Refused", "{allowed}");
 }

@@ -154,7 +154,9 @@ fn cannot_recover(node: &str, groups: &Groups<'_>) -> Option<Problem> {
         | NeedKind::Storage
         | NeedKind::Mapping
         | NeedKind::Bridge
-        | NeedKind::LocalResource => {
+        | NeedKind::LocalResource
+        | NeedKind::NoLiveMigration
+        | NeedKind::HostProcessor => {
             "give the other nodes what they lack, or exclude them with a strict HA rule"
         }
     };

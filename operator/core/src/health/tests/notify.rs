@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::health::notify::{Journal, Schedule, Settings, Situation};
+use crate::health::notify::{Announcement, Journal, Schedule, Settings, Situation};
 use crate::health::{Acceptance, Code, Problem, Subject};
 use crate::plan::tests::world::link;
 
@@ -14,6 +14,8 @@ struct Sender {
     quiet: Option<&'static str>,
     accepted: Vec<Acceptance>,
     lacks_quorum: bool,
+    is_n3_removed: bool,
+    announcement: Option<Announcement>,
     now: u32,
 }
 
@@ -37,6 +39,10 @@ impl Sender {
                 lacks_quorum: self.lacks_quorum,
                 is_changing: false,
                 heard: &["n1".to_owned()].into(),
+                members: &["n1", if self.is_n3_removed { "n2" } else { "n3" }]
+                    .map(str::to_owned)
+                    .into(),
+                announcement: self.announcement.as_ref(),
                 now: Duration::from_secs(self.now.into()),
                 now_secs: self.now.into(),
             };
@@ -64,6 +70,25 @@ fn a_problem_is_announced_once_whatever_its_cause_becomes_and_whoever_sends() {
     assert_eq!(next.during(10, &[]), NONE);
     assert_eq!(next.during(60, &of_n3(Code::NodeNotConnected)), NONE);
     assert_eq!(next.during(60, &[]), ["15 s: prod: n3 is back"]);
+}
+
+#[test]
+fn a_dead_node_that_was_removed_is_not_called_back() {
+    let mut sender = Sender::default();
+    sender.during(60, &of_n3(Code::NodeOffline));
+    sender.is_n3_removed = true;
+    assert_eq!(sender.during(60, &[]), ["15 s: prod: n3 is no longer a member"]);
+}
+
+#[test]
+fn the_result_of_each_run_is_sent_once() {
+    let mut sender = Sender::default();
+    for at_seconds in [5, 9] {
+        let subject = "the upgrade is done".to_owned();
+        sender.announcement =
+            Some(Announcement { at_seconds, subject, lines: Vec::new(), is_failure: false });
+        assert_eq!(sender.during(60, &[]), ["0 s: prod: the upgrade is done"]);
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::config::{Use, unknown_in, uses};
 use super::report::{Need, NeedKind, NodeGuests};
 use super::rules::{Rule, RuleFiles};
-use crate::pve::guest_config::{GuestConfig, option};
+use crate::pve::guest_config::{GuestConfig, option, without_number};
 use crate::pve::node_settings::SettingKind;
 use crate::pve::references::{ReferenceKind, named_nodes};
 use crate::pve::schema::{HA_RESOURCES, MAPPINGS, REPLICATION, STORAGES};
@@ -118,6 +118,27 @@ impl<'a> Placement<'a> {
         for need in uses.into_iter().flat_map(|used| self.needs(id, used)).flatten() {
             guests.add_need(need, id);
         }
+        let entries = config.entries().filter(|_| !is_container);
+        for need in entries.filter_map(|(key, value)| self.live_migration_need(key, value)) {
+            guests.add_need(need, id);
+        }
+    }
+
+    /// What one line of a virtual machine's configuration means for a live migration.
+    fn live_migration_need(&self, key: &str, value: &str) -> Option<Need> {
+        let first = |name| option(value, "").or_else(|| option(value, name)).unwrap_or_default();
+        let is_obstacle = match without_number(key) {
+            "cpu" if ["host", "max"].contains(&first("cputype")) => {
+                return Some(Need::new(NeedKind::HostProcessor, "cpu"));
+            }
+            "usb" => !first("host").eq_ignore_ascii_case("spice"),
+            "hostpci" => !option(value, "mapping").is_some_and(|name| {
+                self.mapping_section(SettingKind::PciMapping, name).flag("live-migration-capable")
+            }),
+            "serial" => value != "socket",
+            name => ["amd-sev", "intel-tdx", "ivshmem", "parallel", "virtiofs"].contains(&name),
+        };
+        is_obstacle.then(|| Need::new(NeedKind::NoLiveMigration, key))
     }
 
     /// The first unknown thing among the entries that decide whether and where HA starts a guest.

@@ -34,6 +34,10 @@ pub enum NeedKind {
     Bridge,
     /// A device or a file of the guest's node. Another node may have one of that name.
     LocalResource,
+    /// A device with which a virtual machine cannot migrate live. The name is its key.
+    NoLiveMigration,
+    /// The CPU type passes the host's processor through.
+    HostProcessor,
 }
 
 /// Something that limits the nodes on which a guest starts.

@@ -3,7 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::moves::Method;
 use super::outlook::Outlook;
+use super::permission::Permission;
+use crate::pve::guest_needs::NeedKind;
 use crate::situation::guest_table::{GuestTable, named_guests};
 use crate::situation::problem::listed;
 
@@ -17,7 +20,7 @@ const REPORTED_WITHIN_SECS: i64 = 15;
 pub struct RunningBefore {
     /// The node's guests.
     pub guests: BTreeSet<u32>,
-    /// Those of them that nothing is known to start after a boot.
+    /// Those of them that a boot does not start.
     pub staying_off: BTreeSet<u32>,
     /// The guests of the other nodes. Their disks may depend on this one.
     pub other_guests: BTreeSet<u32>,
@@ -94,19 +97,27 @@ impl Comeback {
     }
 
     /// The IDs of the guests and the names of the daemons that keep a node's maintenance from ending.
-    pub fn missing(&self, node: &str) -> Vec<String> {
-        let guests = self.missing_guests(node).into_iter().map(|id| id.to_string());
-        guests.chain(self.missing_daemons()).collect()
+    pub fn missing(&self, held: &Permission) -> Vec<String> {
+        let ordered = held.guests.orders.iter().flat_map(|order| &order.guests);
+        let guests = &self.missing_guests(held) | &ordered.copied().collect();
+        guests.iter().map(u32::to_string).chain(self.missing_daemons()).collect()
     }
 
     /// The same as a message. `None` if everything is back.
-    pub(super) fn absence(&self, node: &str) -> Option<String> {
+    pub(super) fn absence(&self, held: &Permission) -> Option<String> {
+        let node = &held.node;
         let mut parts = Vec::new();
-        let guests = self.missing_guests(node);
+        let guests = self.missing_guests(held);
         match guests.len() {
             0 => {}
             1 => parts.push(format!("{} does not run", named_guests(&guests))),
             _ => parts.push(format!("{} do not run", named_guests(&guests))),
+        }
+        for id in held.guests.moves.iter().map(|it| it.guest).filter(|id| !self.is_waived(*id)) {
+            let runs = |name: &&String| self.running_on(name).is_some_and(|it| it.contains(&id));
+            if let [first, second, ..] = self.nodes.keys().filter(runs).collect::<Vec<_>>()[..] {
+                parts.push(format!("guest {id} has a process on {first} and on {second}"));
+            }
         }
         match &self.missing_daemons()[..] {
             [] => {}
@@ -121,9 +132,10 @@ impl Comeback {
     }
 
     /// HA also counts a guest as moved that has failed to start on its new node.
-    pub(super) fn failed_move(&self, node: &str) -> Option<String> {
+    pub(super) fn failed_move(&self, held: &Permission) -> Option<String> {
         let before = self.before.as_ref()?;
-        let mut missing = self.missing_guests(node).into_iter();
+        let node = &held.node;
+        let mut missing = self.missing_guests(held).into_iter();
         missing.find_map(|id| {
             let owner = self.owner(id).filter(|it| *it != node && before.guests.contains(&id))?;
             Some(format!("guest {id} has moved to {owner}, and does not run there"))
@@ -135,19 +147,45 @@ impl Comeback {
         self.wants_noout && self.ceph.as_ref().is_some_and(is_open)
     }
 
-    fn missing_guests(&self, node: &str) -> BTreeSet<u32> {
+    /// The stopped guests that a boot of the node would start. A lock keeps a guest from being edited.
+    pub(super) fn started_by_boot(&self, node: &str) -> Vec<u32> {
+        let guests = self.table.guests_of(node).unwrap_or_default();
+        let due =
+            guests.iter().filter(|it| it.is_started_at_boot() && !it.has_need(NeedKind::Lock));
+        let running = self.running();
+        let is_off = |id: &u32| self.running_on(node).is_some() && !running.contains(id);
+        due.map(|guest| guest.id).filter(|id| is_off(id) && self.owner(*id) == Some(node)).collect()
+    }
+
+    /// One of these guests that has a configuration on the node, and that the table does not have yet.
+    pub(super) fn unlisted(&self, node: &str, ids: &BTreeSet<u32>) -> Option<u32> {
+        let listed = self.table.guests_of(node).unwrap_or_default();
+        let unlisted = ids - &listed.iter().map(|guest| guest.id).collect();
+        unlisted.into_iter().find(|id| self.owner(*id) == Some(node))
+    }
+
+    pub(super) fn is_waived(&self, id: u32) -> bool {
+        self.waived.contains(&id.to_string())
+    }
+
+    fn missing_guests(&self, held: &Permission) -> BTreeSet<u32> {
         let Some(before) = &self.before else { return BTreeSet::new() };
+        let node = held.node.as_str();
+        let ours = held.guests.moves.iter().filter(|it| it.method != Method::ShutdownByHa);
+        let ours: BTreeSet<u32> = ours.map(|it| it.guest).collect();
+        // The permission of an earlier release has no moves.
+        let staying_off = &before.staying_off - &ours;
         let are_all_known =
             self.nodes.contains_key(node) && self.nodes.values().all(|it| it.configured.is_some());
         let is_awaited = |id: &u32| match self.owner(*id) {
-            Some(owner) => owner != node || !before.staying_off.contains(id),
+            Some(owner) => owner != node || !staying_off.contains(id),
             // The guest was destroyed.
             None if are_all_known => false,
-            None => !before.staying_off.contains(id),
+            None => !staying_off.contains(id),
         };
-        let stopped = &(&before.guests | &before.other_guests) - &self.running();
+        let stopped = &(&(&before.guests | &before.other_guests) | &ours) - &self.running();
         let awaited = stopped.into_iter().filter(is_awaited);
-        awaited.filter(|id| !self.waived.contains(&id.to_string())).collect()
+        awaited.filter(|id| !self.is_waived(*id)).collect()
     }
 
     pub(super) fn missing_daemons(&self) -> Vec<String> {
@@ -162,11 +200,16 @@ impl Comeback {
         }
     }
 
-    fn running(&self) -> BTreeSet<u32> {
+    /// `None` if that is unknown.
+    pub(super) fn running_on(&self, node: &str) -> Option<&BTreeSet<u32>> {
+        self.nodes.get(node)?.running.as_ref()
+    }
+
+    pub(super) fn running(&self) -> BTreeSet<u32> {
         self.nodes.values().flat_map(|node| node.running.iter().flatten()).copied().collect()
     }
 
-    fn owner(&self, id: u32) -> Option<&str> {
+    pub(super) fn owner(&self, id: u32) -> Option<&str> {
         let has_guest =
             |node: &NodeGuests| node.configured.as_ref().is_some_and(|it| it.contains(&id));
         self.nodes.iter().find(|(_, node)| has_guest(node)).map(|(name, _)| name.as_str())

@@ -1,21 +1,28 @@
 //! The next state of a permission.
 
-use super::harm::Reboot;
-use super::outlook::{Outlook, Unmovable};
-use super::request::MaintenanceState::{
+use std::collections::BTreeSet;
+
+use super::harm;
+use super::migrations::Delay;
+use super::moves::{GuestWork, Move};
+use super::outlook::Outlook;
+use super::permission::MaintenanceState::{
     Checking, Evacuating, Granted, Overdue, Refused, Returning,
 };
-use super::request::{Answer, Maintenance, MaintenanceState, Permission};
-use super::standing::Standing;
+use super::permission::{Answer, MaintenanceState, Permission};
+use super::placement::{Placement, Placer};
+use super::request::Maintenance;
+use super::standing::{Objection, Standing};
 use crate::pve::ha::DisarmObstacle;
+use crate::situation::guest_table::named_guests;
 use crate::situation::observed::ObservedCluster;
 
 /// After this time, the problems of a node that has not returned are notified.
 pub(super) const RETURNS_WITHIN_SECS: i64 = 15 * 60;
 
-const UNDECIDED: &str = "the health checks have not settled";
+pub(super) const UNDECIDED: &str = "the health checks have not settled";
 
-/// Everything that one decision on a permission reads.
+/// Everything that one decision on a permission or a run reads.
 pub(in crate::rollout) struct Judge<'a> {
     pub maintenance: &'a Maintenance,
     pub standing: &'a Standing,
@@ -26,23 +33,34 @@ pub(in crate::rollout) struct Judge<'a> {
     pub now_secs: i64,
 }
 
+/// Why a permission does not reach its next state.
+pub(super) enum Hold {
+    /// A report is outstanding, or work is under way.
+    Pending(String),
+    /// This may end by itself.
+    Objection(String),
+    /// Only the administrator can end this.
+    Lasting(String),
+}
+
+impl From<Delay> for Hold {
+    fn from(delay: Delay) -> Self {
+        match delay {
+            Delay::Pending(why) => Self::Pending(why),
+            Delay::Failed(why) => Self::Lasting(why),
+        }
+    }
+}
+
 impl Judge<'_> {
     /// A permission lasts as long as its request, and blocks others until its node is healthy.
     pub fn next(&self) -> Option<Permission> {
         let Maintenance { requested, moves_ha_guests, permission: stored, answer, .. } =
             self.maintenance;
-        if let Some(held) = stored
-            && let Some((state, message)) = self.continued(held)
-        {
-            return Some(self.enter(held.clone(), state, message));
+        if let Some(next) = stored.clone().and_then(|held| self.continued(held)) {
+            return Some(next);
         }
-        let mut request = Permission {
-            node: requested.clone()?,
-            state: Checking,
-            message: String::new(),
-            moves_ha_guests: *moves_ha_guests,
-            since_secs: self.now_secs,
-        };
+        let mut request = Permission::new(requested.as_ref()?, *moves_ha_guests, self.now_secs);
         let known = stored.as_ref().filter(|known| {
             known.node == request.node && matches!(known.state, Refused | Checking)
         });
@@ -50,111 +68,225 @@ impl Judge<'_> {
             (request.state, request.since_secs) = (known.state, known.since_secs);
         }
         // The answer to another task says nothing about this request.
-        let (state, message) = self.judge(&request, known.and(answer.as_ref()));
-        Some(self.enter(request, state, message))
+        Some(match self.check(&request.node, known.and(answer.as_ref())) {
+            Ok(guests) => {
+                let has_moves = guests.moves.iter().any(|it| it.target.is_some());
+                let has_work = has_moves || !guests.kept_off.is_empty() || *moves_ha_guests;
+                let state = if has_work { Evacuating } else { Granted };
+                self.enter(Permission { guests, ..request }, state, None)
+            }
+            Err(delay @ Hold::Pending(_)) => self.enter(request, Checking, Some(delay)),
+            Err(delay) => self.enter(request, Refused, Some(delay)),
+        })
     }
 
-    fn enter(&self, before: Permission, state: MaintenanceState, message: String) -> Permission {
+    fn enter(
+        &self,
+        before: Permission,
+        state: MaintenanceState,
+        delay: Option<Hold>,
+    ) -> Permission {
         let since_secs = if before.state == state { before.since_secs } else { self.now_secs };
-        Permission { state, message, since_secs, ..before }
+        let is_stuck = matches!(delay, Some(Hold::Lasting(_)));
+        let message = match delay {
+            Some(Hold::Pending(why) | Hold::Objection(why) | Hold::Lasting(why)) => why,
+            None => String::new(),
+        };
+        Permission { state, message, since_secs, is_stuck, ..before }
     }
 
     /// The next state of a permission that was given. `None` if it was not, or if its node is back.
-    fn continued(&self, held: &Permission) -> Option<(MaintenanceState, String)> {
+    fn continued(&self, mut held: Permission) -> Option<Permission> {
         let is_requested = self.maintenance.requested.as_ref() == Some(&held.node);
-        match held.state {
-            Refused | Checking => None,
-            Granted if is_requested => {
-                Some((Granted, self.new_objection(held).unwrap_or_default()))
-            }
-            Evacuating if is_requested => Some(self.judge(held, self.maintenance.answer.as_ref())),
-            Granted | Evacuating => Some((Returning, String::new())),
+        held.guests.orders.clear();
+        let (state, delay) = match held.state {
+            Refused | Checking => return None,
+            Granted if is_requested => (Granted, self.new_objection(&held).map(Hold::Objection)),
+            Evacuating if is_requested => match self.evacuate(&mut held) {
+                Ok(()) => (Granted, None),
+                Err(delay) => (Evacuating, Some(delay)),
+            },
+            Granted | Evacuating => (Returning, None),
             Returning | Overdue => {
-                let why = self.absence(held)?;
-                if is_requested && self.may_go_down_again(held) {
-                    return Some((Granted, String::new()));
-                }
+                let delay = self.bring_home(&mut held).err()?;
                 let is_late =
                     held.state == Overdue || self.now_secs - held.since_secs >= RETURNS_WITHIN_SECS;
-                Some((if is_late { Overdue } else { Returning }, why))
+                if is_requested && self.may_go_down_again(&held) {
+                    held.guests.orders.clear();
+                    (if self.is_up() { Evacuating } else { Granted }, None)
+                } else {
+                    (if is_late { Overdue } else { Returning }, Some(delay))
+                }
             }
-        }
+        };
+        Some(self.enter(held, state, delay))
+    }
+
+    /// Whether the returning node can take guests.
+    fn is_up(&self) -> bool {
+        matches!(self.maintenance.answer, Some(Answer::Done | Answer::AwaitsHa(_)))
     }
 
     /// A node that has not returned may go down again, for its repair. Ceph is not asked for that. So a
     /// node that is up must wait for Ceph's daemons: its OSDs may have the last copies of some data.
     fn may_go_down_again(&self, held: &Permission) -> bool {
-        let Maintenance { answer, comeback, .. } = self.maintenance;
-        let lacks_daemons = *answer == Some(Answer::Done) && !comeback.missing_daemons().is_empty();
-        !lacks_daemons && self.standing.objection(&held.node, self.open_change).is_none()
+        let lacks_daemons = self.is_up() && !self.maintenance.comeback.missing_daemons().is_empty();
+        !lacks_daemons && self.require_no_objection(&held.node).is_ok()
     }
 
     /// Why the permission would not be given now. It stays, because the node may be going down. But
-    /// after a long drain, the administrator can still hold back the reboot.
+    /// the reboot can still be held back.
     fn new_objection(&self, held: &Permission) -> Option<String> {
         self.standing.member(&held.node).filter(|node| node.is_online)?;
-        let objection = self.standing.objection(&held.node, self.open_change);
-        let of_ceph = || self.maintenance.comeback.ceph.as_ref()?.objection.clone();
-        objection.map(|it| it.to_string()).or_else(of_ceph)
+        match self.require_no_objection(&held.node).and_then(|()| self.require_idle(held)) {
+            Err(Hold::Pending(why) | Hold::Objection(why) | Hold::Lasting(why)) => Some(why),
+            Ok(()) => self.maintenance.comeback.ceph.as_ref()?.objection.clone(),
+        }
     }
 
-    fn judge(&self, request: &Permission, answer: Option<&Answer>) -> (MaintenanceState, String) {
-        let is_evacuating = request.state == Evacuating;
-        let (stays, waits) =
-            if is_evacuating { (Evacuating, Evacuating) } else { (Refused, Checking) };
-        if let Some(objection) = self.standing.objection(&request.node, self.open_change) {
-            return (stays, objection.to_string());
+    /// Why the cluster cannot do without a node.
+    pub(super) fn objection<'a>(
+        &'a self,
+        node: &'a str,
+        may_lose_quorum: bool,
+    ) -> Option<Objection<'a>> {
+        // A node with an armed watchdog resets itself without quorum.
+        let has_ha =
+            self.maintenance.comeback.table.has_ha_resources() || harm::is_ha_active(self.observed);
+        match self.standing.objection(node, self.open_change)? {
+            Objection::TwoNodes if has_ha => Some(Objection::TwoNodesWithHa),
+            Objection::TwoNodes if may_lose_quorum => None,
+            objection => Some(objection),
         }
-        // The guests that HA moves for this request keep it busy.
-        if let Some(fault) = self.ha_fault().filter(|_| !is_evacuating) {
-            return (stays, fault);
+    }
+
+    fn require_no_objection(&self, node: &str) -> Result<(), Hold> {
+        match self.objection(node, self.maintenance.options.allow_quorum_loss) {
+            Some(it @ (Objection::TwoNodes | Objection::TwoNodesWithHa)) => {
+                return Err(Hold::Lasting(it.to_string()));
+            }
+            Some(it) => return Err(Hold::Objection(it.to_string())),
+            None => {}
         }
-        let unmovable = self.unmovable(request);
-        if let Some(guests) = unmovable.iter().find(|it| it.is_certain) {
-            return (stays, guests.message.clone());
+        // An upgrade restarts corosync, and a reboot may follow it.
+        let installs =
+            |other: &&str| self.maintenance.work_of(other).is_some_and(|it| it.is_installing);
+        match self.standing.others(node).into_iter().find(installs) {
+            Some(other) => Err(Hold::Objection(format!("{other} is installing packages"))),
+            None => Ok(()),
         }
+    }
+
+    /// Decides a new request, and places the node's guests.
+    fn check(&self, node: &str, answer: Option<&Answer>) -> Result<GuestWork, Hold> {
+        self.require_no_objection(node)?;
+        self.ha_fault().map_or(Ok(()), |fault| Err(Hold::Objection(fault)))?;
+        // The running guests are reported with the answer, so they are current only now.
+        require_done(node, answer)?;
+        let Maintenance { comeback, .. } = self.maintenance;
+        let moves = accepted(&self.place(self.maintenance.placer(), node, &BTreeSet::new())?)?;
+        self.require_settled(node)?;
+        Ok(GuestWork { moves, kept_off: comeback.started_by_boot(node), orders: Vec::new() })
+    }
+
+    /// Places the node's running guests, except the `settled` ones.
+    pub(super) fn place(
+        &self,
+        placer: Placer<'_>,
+        node: &str,
+        settled: &BTreeSet<u32>,
+    ) -> Result<Placement, Hold> {
         let comeback = &self.maintenance.comeback;
-        match answer {
-            None => (waits, unanswered(request)),
-            Some(Answer::NotDone(why)) => match unmovable.first().filter(|_| is_evacuating) {
-                Some(guests) => (stays, format!("{why}; {}", guests.message)),
-                None => (stays, why.clone()),
-            },
-            // The running guests are reported with the answer, so they are current only now.
-            Some(Answer::Done) if !is_evacuating && let Some(harm) = self.harm(request) => {
-                (stays, harm)
-            }
-            Some(Answer::Done) if self.is_undecided() => (waits, UNDECIDED.to_owned()),
-            Some(Answer::Done) if comeback.awaits_noout() => {
-                (waits, format!("the agent of {} has not set noout yet", request.node))
-            }
-            Some(Answer::Done) if request.moves_ha_guests && !is_evacuating => {
-                (Evacuating, String::new())
-            }
-            Some(Answer::Done) => match comeback.failed_move(&request.node) {
-                Some(why) => (waits, why),
-                None => (Granted, String::new()),
-            },
+        let running = comeback.running_on(node);
+        if let Some(kill) = harm::kill(node, running, &comeback.table, self.observed) {
+            return Err(Hold::Lasting(kill));
         }
+        if running.is_none() && !placer.options.allow_shutdown {
+            return Err(Hold::Objection(harm::unknown_guests(node)));
+        }
+        let guests = running.map(|running| running - settled).unwrap_or_default();
+        // Both ends of a migration have a process, and one of them has the configuration.
+        if let Some(id) = guests.iter().find(|id| comeback.owner(**id).is_some_and(|it| it != node))
+        {
+            return Err(Hold::Pending(format!("{node} has a second process of guest {id}")));
+        }
+        if let Some(id) = comeback.unlisted(node, &guests) {
+            return Err(Hold::Pending(format!("{node} has not reported what guest {id} needs")));
+        }
+        let others = self.standing.others(node);
+        let is_silent =
+            |it: &&str| self.maintenance.work_of(it).is_none_or(|it| it.capacity.is_none());
+        let needs_room = !guests.is_empty() && !placer.options.no_migration;
+        if let Some(silent) =
+            others.iter().copied().chain([node]).find(is_silent).filter(|_| needs_room)
+        {
+            return Err(Hold::Pending(format!(
+                "the agent of {silent} has not reported its memory"
+            )));
+        }
+        Ok(placer.place(node, &guests, &others))
     }
 
-    fn harm(&self, request: &Permission) -> Option<String> {
-        let Maintenance { allows_shutdown, comeback, .. } = self.maintenance;
-        let reboot = Reboot {
-            running: comeback.nodes.get(&request.node).and_then(|it| it.running.as_ref()),
-            moves_ha_guests: request.moves_ha_guests,
-            allows_shutdown: *allows_shutdown,
-        };
-        reboot.harm(&request.node, &comeback.table, self.observed).map(|harm| harm.to_string())
+    /// Orders the migrations that are due, and ends when the node runs only the guests that may stay.
+    fn evacuate(&self, held: &mut Permission) -> Result<(), Hold> {
+        let Maintenance { comeback, answer, .. } = self.maintenance;
+        let node = held.node.clone();
+        self.require_no_objection(&node)?;
+        let outlook = Outlook::new(&comeback.table, &node, &self.standing.others(&node));
+        let outlook = outlook.filter(|_| held.moves_ha_guests).unwrap_or_default();
+        // A guest may have been started since the check.
+        let settled = held.guests.moves.iter().map(|it| it.guest).chain(outlook.of_ha).collect();
+        let placer = Placer { moves_ha_guests: held.moves_ha_guests, ..self.maintenance.placer() };
+        let added = self.place(placer, &node, &settled).and_then(|it| accepted(&it));
+        held.guests.moves.extend(added.iter().flatten().cloned());
+        held.guests.orders = self.maintenance.outward_orders(held);
+        self.maintenance.delay(&held.guests.orders).map_or(Ok(()), |it| Err(Hold::from(it)))?;
+        added?;
+        match (answer, outlook.unmovable.first()) {
+            (Some(Answer::NotDone(why)), Some(guests)) => {
+                return Err(Hold::Objection(format!("{why}; {}", guests.message)));
+            }
+            (answer, _) => require_done(&node, answer.as_ref())?,
+        }
+        if self.maintenance.work_of(&node).is_some_and(|it| it.is_working) {
+            return Err(Hold::Pending(format!("{node} is completing a migration")));
+        }
+        self.require_idle(held)?;
+        let kept_off = self.maintenance.work_of(&node).map_or(&[][..], |it| &it.kept_off);
+        let mut due = comeback.started_by_boot(&node).into_iter();
+        if let Some(id) = due.find(|id| held.guests.kept_off.contains(id) && !kept_off.contains(id))
+        {
+            return Err(Hold::Pending(format!("a boot of {node} would still start guest {id}")));
+        }
+        self.require_settled(&node)?;
+        comeback.failed_move(held).map_or(Ok(()), |why| Err(Hold::Pending(why)))
     }
 
-    /// The guests that HA is asked to move, and that the other nodes may be unable to start.
-    fn unmovable(&self, request: &Permission) -> Vec<Unmovable> {
-        let online = self.standing.members.iter().filter(|it| it.is_online);
-        let others: Vec<&str> =
-            online.map(|it| it.name.as_str()).filter(|name| *name != request.node).collect();
-        let outlook = Outlook::new(&self.maintenance.comeback.table, &request.node, &others);
-        outlook.filter(|_| request.moves_ha_guests).map(|it| it.unmovable).unwrap_or_default()
+    /// Fails while a reboot would abort a task, or stop a guest without consent.
+    fn require_idle(&self, held: &Permission) -> Result<(), Hold> {
+        let node = &held.node;
+        if let Some(busy) = self.maintenance.work_of(node).and_then(|it| it.busy.clone()) {
+            return Err(Hold::Pending(busy));
+        }
+        let running = self.maintenance.comeback.running_on(node);
+        let left = running.map(|it| it - &held.guests.staying()).unwrap_or_default();
+        if left.is_empty() {
+            return Ok(());
+        }
+        let guests = named_guests(&left);
+        Err(Hold::Pending(format!(
+            "{node} runs {guests}, which a reboot would shut down; migrate or stop such guests"
+        )))
+    }
+
+    fn require_settled(&self, node: &str) -> Result<(), Hold> {
+        if self.is_undecided() {
+            return Err(Hold::Pending(UNDECIDED.to_owned()));
+        }
+        if self.maintenance.comeback.awaits_noout() {
+            return Err(Hold::Pending(format!("the agent of {node} has not set noout yet")));
+        }
+        Ok(())
     }
 
     /// Why HA could not recover a guest now.
@@ -165,28 +297,50 @@ impl Judge<'_> {
         })
     }
 
-    /// Why a node does not count as back. One that has left, or is declared absent, is not waited for.
-    fn absence(&self, held: &Permission) -> Option<String> {
-        let node = self.standing.member(&held.node).filter(|node| !node.is_declared_absent)?;
-        if let Some(fault) = self.standing.fault_of(node) {
-            return Some(fault);
+    /// Orders the guests home, and ends when everything is back. A node that has left, or is declared
+    /// absent, is not waited for.
+    fn bring_home(&self, held: &mut Permission) -> Result<(), Hold> {
+        let Maintenance { comeback, answer, nodes, .. } = self.maintenance;
+        let member = self.standing.member(&held.node).filter(|node| !node.is_declared_absent);
+        let Some(node) = member else { return Ok(()) };
+        let pending = |why: Option<String>| why.map_or(Ok(()), |why| Err(Hold::Pending(why)));
+        pending(self.standing.fault_of(node))?;
+        if self.is_up() {
+            pending(node.trouble.clone())?;
+            held.guests.orders = self.maintenance.homeward_orders(held);
         }
-        match &self.maintenance.answer {
-            None => Some(unanswered(held)),
-            Some(Answer::NotDone(why)) => Some(why.clone()),
-            Some(Answer::Done) if node.trouble.is_some() => node.trouble.clone(),
-            Some(Answer::Done) => {
-                let missing = self.maintenance.comeback.absence(&held.node);
-                missing.or_else(|| self.is_undecided().then(|| UNDECIDED.to_owned()))
-            }
+        self.maintenance.delay(&held.guests.orders).map_or(Ok(()), |it| Err(Hold::from(it)))?;
+        require_done(&held.node, answer.as_ref())?;
+        pending(comeback.absence(held))?;
+        // The next node's guests need this one.
+        let is_avoided =
+            held.moves_ha_guests && comeback.table.in_ha_maintenance().contains(&held.node);
+        pending(is_avoided.then(|| "HA has not ended its maintenance mode yet".to_owned()))?;
+        for (name, work) in nodes.iter().filter_map(|(name, it)| Some((name, it.work.as_ref()?))) {
+            pending(
+                work.is_working.then(|| format!("{name} is completing a migration or a start")),
+            )?;
+            pending(work.kept_off.first().map(|id| format!("guest {id} lacks its `onboot` yet")))?;
         }
+        pending(self.is_undecided().then(|| UNDECIDED.to_owned()))
     }
 
-    const fn is_undecided(&self) -> bool {
+    pub(super) const fn is_undecided(&self) -> bool {
         self.standing.is_undecided || self.awaits_heartbeats
     }
 }
 
-fn unanswered(permission: &Permission) -> String {
-    format!("the agent of {} has not answered yet", permission.node)
+fn accepted(placement: &Placement) -> Result<Vec<Move>, Hold> {
+    match placement.obstacles() {
+        obstacles if obstacles.is_empty() => Ok(placement.moves()),
+        obstacles => Err(Hold::Lasting(obstacles.join(". "))),
+    }
+}
+
+fn require_done(node: &str, answer: Option<&Answer>) -> Result<(), Hold> {
+    match answer {
+        None => Err(Hold::Pending(format!("the agent of {node} has not answered yet"))),
+        Some(Answer::NotDone(why) | Answer::AwaitsHa(why)) => Err(Hold::Objection(why.clone())),
+        Some(Answer::Done) => Ok(()),
+    }
 }

@@ -1,9 +1,13 @@
-//! The request for a maintenance, and the state of its permission.
+//! The request for a maintenance, with all that its decision reads.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 use super::comeback::{Comeback, RunningBefore};
+use super::options::Options;
+use super::orders::WorkReport;
+use super::permission::{Answer, MaintenanceState, Permission};
+use super::placement::{NodeFacts, Placer};
+use super::run::{Run, Wishes};
 
 /// What the API objects say about the maintenance of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -12,63 +16,42 @@ pub struct Maintenance {
     pub requested: Option<String>,
     /// Whether the request asks HA to move its guests first.
     pub moves_ha_guests: bool,
-    /// Whether the request accepts that the reboot shuts guests down.
-    pub allows_shutdown: bool,
+    /// What the request accepts.
+    pub options: Options,
+    /// Grows whenever the administrator wants the failed orders repeated.
+    pub retries: i64,
     /// The permission in the stored status.
     pub permission: Option<Permission>,
     /// What the agent of that permission's node has answered to its task in that state.
     pub answer: Option<Answer>,
     /// What has to run again before the maintenance ends.
     pub comeback: Comeback,
-}
-
-/// The permission for one node to go down, as the status stores it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Permission {
-    pub node: String,
-    /// How far it has come.
-    pub state: MaintenanceState,
-    /// What the operator waits for. May be empty.
-    pub message: String,
-    /// Whether the node is put into the maintenance mode of HA.
-    pub moves_ha_guests: bool,
-    /// When this state began, in seconds since 1970.
-    pub since_secs: i64,
-}
-
-/// The state of a permission.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum MaintenanceState {
-    /// The node must stay up for now.
-    Refused,
-    /// Its agent has not answered yet.
-    Checking,
-    /// HA moves its guests.
-    Evacuating,
-    /// It may go down.
-    Granted,
-    /// The request was withdrawn, and the node is not healthy yet.
-    Returning,
-    /// It has not returned in time.
-    Overdue,
-}
-
-/// An agent's answer to its task.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
-    /// The task is done.
-    Done,
-    /// The task is not done, for this reason.
-    NotDone(String),
-}
-
-impl MaintenanceState {
-    const fn is_given(self) -> bool {
-        !matches!(self, Self::Refused | Self::Checking)
-    }
+    /// The nodes with a current report, by name.
+    pub nodes: BTreeMap<String, NodeFacts>,
+    /// The run in the stored status.
+    pub run: Option<Run>,
+    /// The requests for a run, and the administrator's replies.
+    pub wishes: Wishes,
 }
 
 impl Maintenance {
+    pub(super) fn work_of(&self, node: &str) -> Option<&WorkReport> {
+        self.nodes.get(node)?.work.as_ref()
+    }
+
+    /// Places guests as the present request allows.
+    pub(super) fn placer(&self) -> Placer<'_> {
+        let run = self.run.as_ref().filter(|run| run.requested_node().is_some());
+        Placer {
+            table: &self.comeback.table,
+            nodes: &self.nodes,
+            options: self.options,
+            moves_ha_guests: self.moves_ha_guests,
+            may_stop: run.map(|run| &run.stopped_guests[..]),
+            upgraded: &[],
+        }
+    }
+
     /// The record to store beside the next permission. It is made before any guest moves.
     pub fn next_record(&self, next: &Permission, now_secs: i64) -> Option<RunningBefore> {
         let stored = self.permission.as_ref().filter(|_| next.state.is_given())?;

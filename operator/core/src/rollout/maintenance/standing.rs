@@ -57,11 +57,27 @@ pub(super) enum Objection<'a> {
     QuorumUnknown,
     #[error("the cluster would lose quorum: it has {} votes, and needs {}", .0.present, .0.needed)]
     QuorumLost(Votes),
+    #[error(
+        "the other of the two nodes would have no quorum; add a third vote with `kubectl pvecm \
+         qdevice add root@HOST`, or pass --allow-quorum-loss"
+    )]
+    TwoNodes,
+    #[error(
+        "the other of the two nodes would have no quorum, and HA would reset it; add a third vote \
+         with `kubectl pvecm qdevice add root@HOST`"
+    )]
+    TwoNodesWithHa,
 }
 
 impl Standing {
     pub(super) fn member(&self, name: &str) -> Option<&Member> {
         self.members.iter().find(|member| member.name == name)
+    }
+
+    /// The online members besides one.
+    pub(super) fn others(&self, name: &str) -> Vec<&str> {
+        let online = self.members.iter().filter(|member| member.is_online && member.name != name);
+        online.map(|member| member.name.as_str()).collect()
     }
 
     /// Why the cluster cannot do without a node now. The node's own problems are no reason.
@@ -88,7 +104,10 @@ impl Standing {
         let left = if node.is_online { votes.present - node.votes } else { votes.present };
         // Only the prediction knows how a QDevice votes afterwards.
         let survives = votes.survive_any_failure || !votes.has_qdevice && left >= votes.needed;
-        (!survives && self.members.len() > 1).then_some(Objection::QuorumLost(votes))
+        let is_pair =
+            self.members.len() == 2 && !votes.has_qdevice && votes.present >= votes.needed;
+        let objection = if is_pair { Objection::TwoNodes } else { Objection::QuorumLost(votes) };
+        (!survives && self.members.len() > 1).then_some(objection)
     }
 
     /// A node that is declared away or dead counts only through its missing votes.

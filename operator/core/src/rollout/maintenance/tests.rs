@@ -1,3 +1,7 @@
+mod placement;
+mod run;
+mod site;
+
 use std::collections::BTreeSet;
 
 use super::comeback::{CephState, NodeGuests};
@@ -32,7 +36,10 @@ impl Case {
         };
         let members = (1..=nodes).map(member).collect();
         Self {
-            maintenance: Maintenance { allows_shutdown: true, ..Maintenance::default() },
+            maintenance: Maintenance {
+                options: Options { allow_shutdown: true, no_migration: true, ..Options::default() },
+                ..Maintenance::default()
+            },
             standing: Standing { members, votes: Some(votes), ..Standing::default() },
             world: World::running(nodes, &[0]),
             answer: Answer::Done,
@@ -46,17 +53,20 @@ impl Case {
         self
     }
 
-    fn step(&mut self) -> String {
-        self.maintenance.answer = Some(self.answer.clone());
-        let judge = Judge {
+    fn judge(&self) -> Judge<'_> {
+        Judge {
             maintenance: &self.maintenance,
             standing: &self.standing,
             observed: &self.world.observed,
             open_change: self.open_change,
             awaits_heartbeats: false,
             now_secs: self.now_secs,
-        };
-        let next = judge.next();
+        }
+    }
+
+    fn step(&mut self) -> String {
+        self.maintenance.answer = Some(self.answer.clone());
+        let next = self.judge().next();
         let record = next.as_ref().and_then(|it| self.maintenance.next_record(it, self.now_secs));
         self.maintenance.comeback.before = record;
         self.maintenance.permission = next;
@@ -145,7 +155,6 @@ fn each_refusal_has_its_reason() {
         edit(case.request(Some("n1")));
         case.settled().replace("n1 Refused ", "")
     };
-    assert_eq!(refused(2, |_| {}), "the cluster would lose quorum: it has 2 votes, and needs 2");
     assert_eq!(refused(3, |case| case.standing.members[2].is_online = false), "n3 is offline");
     assert_eq!(refused(3, |case| case.answer = not_done("Ceph says no")), "Ceph says no");
     assert_eq!(refused(3, |case| _ = case.standing.members.remove(0)), "n1 is not a member");
@@ -153,6 +162,22 @@ fn each_refusal_has_its_reason() {
     assert_eq!(refused(3, |case| case.standing.votes = None), "the quorum is unknown");
     let recovering = DisarmObstacle::ResourcesBusy.message(&"n2".parse().unwrap());
     assert_eq!(refused(3, Case::fence_a_node), recovering);
+}
+
+#[test]
+fn one_of_two_nodes_goes_down_only_with_consent_and_without_ha() {
+    let mut case = Case::of(2);
+    assert!(
+        case.request(Some("n1"))
+            .settled()
+            .ends_with("qdevice add root@HOST`, or pass --allow-quorum-loss")
+    );
+    assert!(case.maintenance.permission.as_ref().unwrap().is_stuck);
+    case.maintenance.options.allow_quorum_loss = true;
+    case.world.host(2).ha = HaState::Active;
+    assert!(case.settled().contains("HA would reset it"));
+    case.world.host(2).ha = HaState::Idle;
+    assert_eq!(case.settled(), "n1 Granted");
 }
 
 #[test]
@@ -213,23 +238,39 @@ fn a_node_that_is_away_counts_only_through_its_votes() {
 }
 
 #[test]
-fn a_maintenance_ends_when_each_guest_runs_again_that_something_starts() {
+fn a_maintenance_ends_when_each_guest_runs_again_on_its_node() {
     let mut case = Case::with_guests(&[]);
     case.reboot().place("n1", &[100, 101, 102], &[]).place("n2", &[200], &[]);
-    assert_eq!(case.settled(), "n1 Returning guests 100, 102, 200 do not run");
-    case.place("n1", &[100, 101], &[100]).place("n2", &[102, 200], &[102]);
+    assert_eq!(case.settled(), "n1 Returning starting guests 100, 101");
+    case.place("n1", &[100, 101, 102], &[100, 101]);
+    assert_eq!(case.settled(), "n1 Returning guests 102, 200 do not run");
+    case.place("n1", &[100, 101], &[100, 101]).place("n2", &[102, 200], &[102]);
     assert_eq!(case.request(Some("n2")).settled(), "n1 Returning guest 200 does not run");
     assert_eq!(case.maintenance.holding_node(true), None, "a missing guest holds back no change");
-    assert_eq!(case.place("n2", &[102], &[102]).settled(), "n2 Granted", "it was destroyed");
+    assert_eq!(case.place("n2", &[102], &[102]).request(None).settled(), "", "it was destroyed");
 }
 
 #[test]
-fn a_guest_without_onboot_is_awaited_once_it_has_moved() {
+fn a_guest_that_a_drain_has_moved_is_brought_home_unless_it_is_waived() {
     let mut case = Case::with_guests(&[]);
     case.reboot().place("n1", &[100, 102], &[100, 102]).place("n2", &[101, 200], &[200]);
-    assert_eq!(case.settled(), "n1 Returning guest 101 does not run");
+    assert_eq!(case.settled(), "n1 Returning migrating guest 101");
     case.maintenance.comeback.waived = BTreeSet::from(["101".to_owned()]);
     assert_eq!(case.settled(), "");
+}
+
+#[test]
+fn the_process_of_a_guest_that_is_migrating_is_waited_for() {
+    let mut case = Case::with_guests(&[]);
+    case.place("n1", &[100, 101, 102], &[100, 200]).request(Some("n1"));
+    assert_eq!(case.settled(), "n1 Checking n1 has a second process of guest 200");
+}
+
+#[test]
+fn a_guest_with_a_second_process_is_not_back() {
+    let mut case = Case::with_guests(&[]);
+    case.reboot().place("n2", &[200], &[100, 200]);
+    assert_eq!(case.settled(), "n1 Returning guest 100 has a process on n1 and on n2");
 }
 
 #[test]
@@ -269,7 +310,8 @@ fn each_ceph_daemon_that_was_up_is_awaited() {
     let mut case = Case::of(3);
     case.ceph(Some(&["mon.n1", "osd.0", "osd.1"])).reboot();
     assert_eq!(case.ceph(None).settled(), "n1 Returning ceph has timed out");
-    assert_eq!(case.maintenance.comeback.missing("n1"), ["ceph"]);
+    let held = case.maintenance.permission.as_ref().unwrap();
+    assert_eq!(case.maintenance.comeback.missing(held), ["ceph"]);
     let one_down = case.ceph(Some(&["mon.n1", "osd.1", "osd.9"])).settled();
     assert_eq!(one_down, "n1 Returning Ceph's osd.0 is not up");
     let too_long = Problem::new(Code::MaintenanceTooLong, Subject::node("n1"), "not back");
@@ -295,14 +337,17 @@ fn ha_is_not_asked_to_move_a_guest_that_a_rule_keeps_on_its_node() {
         let mut case = Case::with_guests(&[Need { kind, name: name.to_owned(), nodes }]);
         case.maintenance.moves_ha_guests = true;
         case.request(Some("n1")).step();
-        case.step();
-        case.answer = not_done("vm:102 is still there");
+        if case.step() == "n1 Evacuating" {
+            case.answer = not_done("vm:102 is still there");
+        }
         case.settled()
     };
     let cannot = "no other node can start HA's guest 102, because";
     assert_eq!(
         with(NeedKind::StrictRule, "pin", &["n1"]),
-        format!("n1 Refused {cannot} the HA rule pin allows only n1")
+        format!(
+            "n1 Refused {cannot} the HA rule pin allows only n1; shut such guests down first, or pass --no-ha --allow-shutdown"
+        )
     );
     assert_eq!(
         with(NeedKind::LocalDisk, "tank", &[]),
@@ -326,13 +371,12 @@ fn a_guest_that_ha_has_moved_must_run_before_the_node_goes_down() {
 #[test]
 fn a_node_stays_up_while_its_reboot_would_stop_a_guest() {
     let mut case = Case::with_guests(&[]);
-    case.maintenance.allows_shutdown = false;
-    assert!(case.request(Some("n1")).settled().starts_with("n1 Refused n1 runs guests 100"));
+    case.maintenance.options.allow_shutdown = false;
+    assert!(case.request(Some("n1")).settled().contains("n1 runs guest 102"));
     case.maintenance.moves_ha_guests = true;
-    let outside_ha = "n1 Refused n1 runs guests 100, 101, which a reboot would shut down";
-    assert_eq!(case.settled(), outside_ha);
+    assert!(case.settled().starts_with("n1 Refused n1 runs guests 100, 101,"));
     case.maintenance.comeback.nodes.get_mut("n1").unwrap().running = None;
-    assert!(case.settled().ends_with("does not report its guests"));
+    assert!(case.settled().contains("does not report its guests"));
     case.place("n1", &[100, 101, 102], &[102]);
     assert!(!case.settled().contains("Refused"));
 }

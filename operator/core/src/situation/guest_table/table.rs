@@ -132,9 +132,32 @@ impl<'a> Guest<'a> {
         self.siblings.started_by_ha.contains(&self.id)
     }
 
+    /// Whether it is a container.
+    pub fn is_container(&self) -> bool {
+        self.siblings.containers.contains(&self.id)
+    }
+
+    pub(crate) fn has_need(&self, kind: NeedKind) -> bool {
+        self.needs().any(|need| need.kind == kind)
+    }
+
+    /// What keeps it from migrating to a node while it runs, apart from its local disks.
+    pub(crate) fn migration_hindrance(&self, node: &'a str) -> Option<Hindrance<'a>> {
+        let hindrances = self.needs().filter_map(|need| {
+            let is_met = match need.kind {
+                NeedKind::Lock | NeedKind::NoLiveMigration => Some(false),
+                // The maintenance asks what HA would do with its own guests.
+                _ if need.kind == NeedKind::LocalDisk || self.is_started_by_ha() => Some(true),
+                _ => self.is_met(need, node),
+            };
+            (is_met != Some(true)).then_some(Hindrance { need, node, is_certain: is_met.is_some() })
+        });
+        hindrances.min_by_key(|hindrance| !hindrance.is_certain)
+    }
+
     /// `qm` or `pct`.
     pub fn program(&self) -> &'static str {
-        if self.siblings.containers.contains(&self.id) { "pct" } else { "qm" }
+        if self.is_container() { "pct" } else { "qm" }
     }
 
     pub(super) fn needs(&self) -> impl Iterator<Item = &'a Need> + use<'a> {
@@ -160,9 +183,11 @@ impl<'a> Guest<'a> {
             NeedKind::Unknown => None,
             NeedKind::Lock if is_own => Some(false),
             NeedKind::Lock => is_among(&need.name, LOCKS_THAT_HA_REMOVES).then_some(true),
-            NeedKind::StrictRule | NeedKind::PreferenceRule | NeedKind::SeparationRule => {
-                Some(true)
-            }
+            NeedKind::StrictRule
+            | NeedKind::PreferenceRule
+            | NeedKind::SeparationRule
+            | NeedKind::NoLiveMigration
+            | NeedKind::HostProcessor => Some(true),
             NeedKind::Storage | NeedKind::Mapping => Some(is_listed),
             NeedKind::LocalDisk => Some(is_own || is_listed),
             NeedKind::Bridge => Some(self.table.interfaces.get(node)?.contains(&need.name)),
@@ -196,6 +221,9 @@ impl fmt::Display for Hindrance<'_> {
             NeedKind::Mapping => write!(f, "{node} lacks the resource mapping {name}"),
             NeedKind::Bridge => write!(f, "{node} {lacks} the bridge {name}"),
             NeedKind::LocalResource => write!(f, "{node} {lacks} {name}"),
+            NeedKind::NoLiveMigration | NeedKind::HostProcessor => {
+                write!(f, "the setting `{name}` binds a guest to its host")
+            }
         }
     }
 }

@@ -10,6 +10,7 @@ mod guests;
 mod ha;
 mod health;
 mod history;
+mod orders;
 mod qdevice;
 mod services;
 mod settings;

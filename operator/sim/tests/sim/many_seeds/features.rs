@@ -157,6 +157,14 @@ fn one_node_at_a_time_may_go_down() {
 }
 
 #[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn an_upgrade_brings_the_guests_home_despite_crashes() {
+    let events = ["upgrade done", "upgrade aborted", "upgrade resumed", "order failed"];
+    assert_events(with_features("upgrade", 3), &events);
+    assert_events(with_features("upgrade", 2), &["upgrade refused"]);
+}
+
+#[test]
 fn an_unknown_feature_is_rejected_with_the_known_ones() {
     assert_eq!(Features::named("none"), Ok(Features::NONE));
     assert!(Features::named("ha,ceph").is_err_and(|error| error.contains("qdevice")));

@@ -207,6 +207,9 @@ mod tests {
         let lost = with_kept(json!(PveCluster::new("grown", full_spec())).to_string()).unwrap();
         let mut missing = lost_outside_of_corosync(&json!(lost.spec(&[]).unwrap()));
         missing.retain(|field| !field.starts_with("spec.quorum.device"));
+        let (of_run, missing): (Vec<_>, Vec<_>) =
+            missing.into_iter().partition(|field| field.starts_with("spec.maintenanceRun."));
+        assert_eq!(of_run.len(), 12, "a rebuild must not request a run: {of_run:?}");
         let requests = [
             "acceptedUses",
             "nodes[n1].previousName",

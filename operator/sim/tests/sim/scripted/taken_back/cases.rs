@@ -199,6 +199,9 @@ pub fn policies() -> Vec<Case> {
         json!({"host/paused": true, "host/importGuests": true, "host/acceptedLosses": ["alias/web"],
             "host/afterRemoval": "LiveAlone", "host/sharedStorages": ["nfs"]}),
         json!({"host/role": "Witness"}),
+        json!({"cluster/maintenanceRun": {"generation": 1, "kind": "Upgrade", "nodes": ["n1"], "timeoutSeconds": 60,
+            "options": {"allowQuorumLoss": true, "allowRestart": true, "allowShutdown": true, "ignoreCeph": true,
+                "noHa": true, "noMigration": true, "noNoout": true, "withLocalDisks": true}}}),
         json!({"host/absence": {"kind": "Away", "because": "new board", "until": "2100-01-01T00:00:00Z"}}),
         json!({"host/measure": 3, "host/testNotification": 2, "host/rehearsal": {"request": 1, "intent": {}}}),
     ];

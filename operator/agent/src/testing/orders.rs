@@ -1,0 +1,33 @@
+//! The orders of the in-memory host. A started one runs until the test ends it.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use pvecm_core::rollout::maintenance::orders::{Capacity, Order, OrderResult, OrderState};
+
+use super::FakeHost;
+use crate::ports::Orders;
+
+impl Orders for FakeHost {
+    fn start_order(&self, order: &Order) -> io::Result<()> {
+        let result = OrderResult::new(order, OrderState::Running, "");
+        self.world().processes.orders.push((order.clone(), result));
+        Ok(())
+    }
+    fn started_orders(&self) -> io::Result<Vec<(Order, OrderResult)>> {
+        Ok(self.world().processes.orders.clone())
+    }
+    fn forget_order(&self, order: &Order) -> io::Result<()> {
+        self.world().processes.orders.retain(|(known, _)| known.id != order.id);
+        Ok(())
+    }
+    fn capacity(&self, _: &BTreeSet<u32>) -> io::Result<Capacity> {
+        Ok(Capacity::default())
+    }
+    fn is_installing(&self) -> bool {
+        self.world().processes.is_installing
+    }
+    fn has_pending_network(&self) -> bool {
+        self.world().processes.has_pending_network
+    }
+}
