@@ -298,6 +298,7 @@
   short: true
   do:
   - {run: "maintenance each --yes -- ssh root@{address} reboot", exit: 1, says: [no command was run, runs guest 202]}
+  - {run: maintenance begin mail1, exit: 1, says: [must not go down, runs guest 202]}
   - {run: maintenance reboot --yes, exit: 1, says: [was refused, runs guest 202]}
   - {on: [n1], sh: "echo 'deb copy:/srv/missing ./' > /etc/apt/sources.list.d/missing.list"}
   - {run: maintenance upgrade --yes, exit: 1, says: [was refused, the check of n1 has failed]}
@@ -310,7 +311,8 @@
   interrupts: [n3]
   do:
   - {run: "maintenance each --dry-run --nodes n3 -- ssh root@{address} reboot", says: ["n3 ssh root@10.49.0.3 reboot", "301"]}
-  - {run: maintenance begin n3, says: [moved guest 301]}
+  # A node with its own kernel has an emulated processor, whose vendor may differ from the others'.
+  - {run: maintenance begin n3 --no-ha --no-migration --allow-shutdown, says: [still runs, "301"]}
   - {on: [n3], sh: systemctl --no-block reboot}
   - {run: maintenance end, reboots: [n3]}
   - {on: [n3], sh: qm status 301 | grep running}
@@ -344,7 +346,7 @@
 - name: maintenance-each
   interrupts: [n1, n2, n3, n4]
   do:
-  - start: maintenance each --yes --allow-shutdown -- ssh root@{address} reboot
+  - start: maintenance each --yes --no-ha --allow-shutdown -- ssh root@{address} reboot
     reboots: [n2, n3, n4, n1]
   - {on: [desk], until: "kubectl get pvecluster -o yaml > now.yaml && ! grep -E 'pvecm.io/maintenance(-remaining)?:|^ *maintenance:' now.yaml"}
 
