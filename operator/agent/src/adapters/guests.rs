@@ -199,7 +199,9 @@ impl Guests for RealGuests {
     }
 
     fn running_tasks(&self) -> Vec<String> {
-        self.tasks().unwrap_or_default().into_iter().map(|(kind, _)| kind).collect()
+        // A list that cannot be read may have a task, so it must hold back a reboot.
+        let unknown = |_| vec![("unknown".to_owned(), None)];
+        self.tasks().unwrap_or_else(unknown).into_iter().map(|(kind, _)| kind).collect()
     }
 
     fn runs_task_for(&self, guest: u32) -> bool {

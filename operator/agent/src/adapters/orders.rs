@@ -118,7 +118,9 @@ impl Orders for RealOrders {
     }
 
     fn is_installing(&self) -> bool {
-        DPKG_LOCKS.into_iter().any(|path| is_locked(path).unwrap_or(false))
+        // A lock that cannot be tested may be held.
+        let may_be_held = |error: io::Error| error.kind() != io::ErrorKind::NotFound;
+        DPKG_LOCKS.into_iter().any(|path| is_locked(path).unwrap_or_else(may_be_held))
     }
 
     fn has_pending_network(&self) -> bool {

@@ -1,4 +1,4 @@
-//! Runs the programs of an order. Nobody is there to answer them.
+//! Runs the programs of an order. They have no terminal, and get no input.
 
 use std::fs::{self, File};
 use std::io::{Read as _, Seek as _};

@@ -22,7 +22,7 @@ pub fn installation(host: &Host) -> Option<String> {
     host.orders.is_installing().then(message)
 }
 
-/// Proxmox VE applies that file at the next boot, and nobody may have tried it.
+/// Proxmox VE applies that file at the next boot, and an untested network can cut the node off.
 pub fn pending_network(host: &Host) -> Option<String> {
     host.orders.has_pending_network().then(|| {
         format!(

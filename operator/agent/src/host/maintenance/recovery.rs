@@ -23,15 +23,15 @@ pub fn after_migration(host: &Host, id: u32, target: &str) -> io::Result<Option<
     }
     let has_arrived = node != source;
     let other = if has_arrived { &source } else { target };
-    // That process is paused for good, so the guest may run although it is still there.
+    // Nothing resumes that process, so the guest may run even if it cannot be stopped.
     let stopped = run(other, format!("qm stop {id} --skiplock 1 --migratedfrom {node}"));
     run(&node, format!("qm unlock {id}"))?;
     let status = run(&node, format!("qm status {id} --verbose"))?;
     match status.lines().find_map(|line| line.strip_prefix("qmpstatus: ")) {
         Some("running") => {}
-        // The source pauses only with other states, so the administrator has paused it.
+        // A migration leaves its source in `postmigrate`, so the administrator has paused this one.
         Some("paused") if !has_arrived => {}
-        Some("stopped") | None => return Ok(Some(format!("it is stopped on {node}"))),
+        Some("stopped") | None => return Ok(Some(format!("{node} does not report it as running"))),
         Some(_) => drop(run(&node, format!("qm resume {id}"))?),
     }
     Ok(Some(match stopped {
