@@ -11,7 +11,7 @@ use pvecm_core::rollout::maintenance as core;
 use pvecm_core::rollout::maintenance::comeback::{self, CephState, NodeGuests};
 use pvecm_core::rollout::maintenance::harm::is_ha_active;
 use pvecm_core::rollout::maintenance::moves::GuestWork;
-use pvecm_core::rollout::maintenance::run::{Run, RunRequest, Wishes};
+use pvecm_core::rollout::maintenance::run::{Run, RunInputs, RunRequest};
 use pvecm_core::rollout::maintenance::{Answer, NodeFacts, Options, Permission, Standing};
 use pvecm_core::situation::guest_table::GuestTable;
 use serde::de::DeserializeOwned;
@@ -42,7 +42,7 @@ pub(super) fn maintenance<'a>(
         retries: annotation::<u32>(cluster, RETRY_ANNOTATION).map_or(0, i64::from)
             + run.map_or(0, |run| run.token),
         run: run.cloned(),
-        wishes: Wishes {
+        inputs: RunInputs {
             of_spec: cluster.spec.maintenance_run.clone(),
             of_annotation: annotation(cluster, RUN_ANNOTATION),
             resume: annotation(cluster, RESUME_ANNOTATION),
@@ -52,15 +52,15 @@ pub(super) fn maintenance<'a>(
         ..core::Maintenance::default()
     };
     let stored = cluster.maintenance();
-    let wishes = &maintenance.wishes;
+    let inputs = &maintenance.inputs;
     let is_new = |it: &Option<RunRequest>, seen: fn(&Run) -> i64| {
         it.as_ref().is_some_and(|it| it.generation > run.map_or(0, seen))
     };
     let has_run = run.is_some_and(|run| !run.has_ended())
-        || is_new(&wishes.of_spec, |run| run.spec_generation)
-        || is_new(&wishes.of_annotation, |run| run.annotation_generation);
+        || is_new(&inputs.of_spec, |run| run.spec_generation)
+        || is_new(&inputs.of_annotation, |run| run.annotation_generation);
     maintenance.comeback.wants_noout = !options.no_noout;
-    // The table of guests is too expensive for each reconcile of a cluster at rest.
+    // The table of guests is too expensive for each reconcile of an idle cluster.
     if stored.is_none() && !has_run {
         return maintenance;
     }

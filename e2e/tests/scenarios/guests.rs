@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use crate::approval::plugin;
 use crate::server::refuses;
 use crate::support::{
-    CLUSTER, HOSTS, assert_no_alarm, faults, formed, judge, start_container, wait_for,
+    CLUSTER, HOSTS, assert_no_alarm, delete_node_directory, faults, formed, judge, start_container,
+    wait_for,
 };
 
 /// A guest's problem is listed only after it has outlasted a migration's last steps.
@@ -42,7 +43,7 @@ fn a_running_guest_survives_restores_and_the_deletion_of_its_directory() -> Resu
 
     // A history may miss a version that lasts less than two seconds. A command records it at once.
     lab.on_every_host(|host| host.sh("pvecm-agent files log 101").map(drop))?;
-    n1.sh("rm -r /etc/pve/nodes/n3")?;
+    delete_node_directory(&n1, "n3")?;
     let deletion = wait_for_problem(&lab, "FilesDeleted")?.to_string();
     ensure!(deletion.contains("guest 101") && deletion.contains("guest 301"), "{deletion}");
     let authority = n1.sh("cat /etc/pve/pve-root-ca.pem")?;

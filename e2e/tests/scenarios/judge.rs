@@ -9,7 +9,7 @@ use pvecm_e2e::{Lab, Level, Options, ha};
 
 use crate::adoption::{form, plain};
 use crate::ha_standin::{self, shut_down_for_reboot};
-use crate::support::{HOSTS, formed, judge, wait_for};
+use crate::support::{HOSTS, delete_node_directory, formed, judge, wait_for};
 
 const PAIR: [&str; 2] = ["n1", "n2"];
 
@@ -120,5 +120,5 @@ fn end_with_a_deletion() -> Result<()> {
     let lab = formed("verdict")?;
     lab.host("n3")?.sh("qm create 300")?;
     wait_for(&lab, "n1", "pvecm-agent files show 300 | grep net0")?;
-    lab.host("n1")?.sh("rm -r /etc/pve/nodes/n3").map(drop)
+    delete_node_directory(&lab.host("n1")?, "n3")
 }

@@ -9,11 +9,11 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
-use pvecm_e2e::Release;
 use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::record::Record;
 use pvecm_e2e::steps::status;
 use pvecm_e2e::wait::wait_until;
+use pvecm_e2e::{Host, Release};
 use serde_json::{Value, json};
 
 /// The cluster of the samples.
@@ -452,3 +452,10 @@ pub fn start_container(id: u32, lines: &str) -> String {
 
 /// The file of each host's recorder.
 pub const RECORD_FILE: &str = "/var/log/pvecm-recorder.jsonl";
+
+/// Deletes the directory of a running node. Its LRM writes `lrm_status` there every five seconds, and
+/// a write between `rm`'s listing and its `rmdir` makes one attempt fail.
+pub fn delete_node_directory(host: &Host<'_>, node: &str) -> Result<()> {
+    let delete = format!("rm -r /etc/pve/nodes/{node}");
+    host.sh(&format!("{delete} || {delete} || {delete}")).map(drop)
+}

@@ -18,6 +18,8 @@ install_disk() {
     rm -rf "$directory/image" "$directory/shared"
     mkdir "$directory/shared"
     touch "$directory/shared/pvecm-lab"
+    # The kernel calls itself the processor's vendor, and no guest migrates live between vendors.
+    sed '/^$/q' /proc/cpuinfo >"$directory/shared/cpuinfo"
     # The image is sparse. Its holes read as zeros, so nothing needs to be initialised.
     chroot "$tools" mkfs.ext4 -q -E assume_storage_prezeroed=1 -d /mnt/root /mnt/image 8G
 }

@@ -311,8 +311,7 @@
   interrupts: [n3]
   do:
   - {run: "maintenance each --dry-run --nodes n3 -- ssh root@{address} reboot", says: ["n3 ssh root@10.49.0.3 reboot", "301"]}
-  # A node with its own kernel has an emulated processor, whose vendor may differ from the others'.
-  - {run: maintenance begin n3 --no-ha --no-migration --allow-shutdown, says: [still runs, "301"]}
+  - {run: maintenance begin n3, says: [moved guest 301]}
   - {on: [n3], sh: systemctl --no-block reboot}
   - {run: maintenance end, reboots: [n3]}
   - {on: [n3], sh: qm status 301 | grep running}
@@ -346,7 +345,7 @@
 - name: maintenance-each
   interrupts: [n1, n2, n3, n4]
   do:
-  - start: maintenance each --yes --no-ha --allow-shutdown -- ssh root@{address} reboot
+  - start: maintenance each --yes --allow-shutdown -- ssh root@{address} reboot
     reboots: [n2, n3, n4, n1]
   - {on: [desk], until: "kubectl get pvecluster -o yaml > now.yaml && ! grep -E 'pvecm.io/maintenance(-remaining)?:|^ *maintenance:' now.yaml"}
 

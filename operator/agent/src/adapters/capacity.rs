@@ -21,7 +21,7 @@ pub(super) fn read(root: &Path, guests: &BTreeSet<u32>) -> io::Result<Capacity> 
     let processors = text("proc/cpuinfo")?;
     let memory = |id: &u32| GuestMemory {
         guest: *id,
-        mebibytes: mebibytes(used_bytes(root, *id).max(1).div_ceil(STEP_MIB * MIB)),
+        mebibytes: mebibytes(used_bytes(root, *id).div_ceil(STEP_MIB * MIB)),
     };
     Ok(Capacity {
         free_mebibytes: mebibytes((available + cache) / (STEP_MIB * MIB)),
@@ -35,7 +35,7 @@ fn mebibytes(steps: u64) -> u32 {
     u32::try_from(steps * STEP_MIB).unwrap_or(u32::MAX)
 }
 
-/// A guest is a process of QEMU or a container's control group. One that has just ended has neither.
+/// A guest is a process of QEMU or a container's control group. 0 if neither can be read.
 fn used_bytes(root: &Path, id: u32) -> u64 {
     let text = |path: String| fs::read_to_string(root.join(path)).unwrap_or_default();
     let process = text(format!("run/qemu-server/{id}.pid")).trim().parse::<u32>();

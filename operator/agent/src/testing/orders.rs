@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use pvecm_core::rollout::maintenance::orders::{Capacity, Order, OrderResult, OrderState};
+use pvecm_core::rollout::maintenance::orders::{
+    Capacity, GuestMemory, Order, OrderResult, OrderState,
+};
 
 use super::FakeHost;
 use crate::ports::Orders;
@@ -21,8 +23,9 @@ impl Orders for FakeHost {
         self.world().processes.orders.retain(|(known, _)| known.id != order.id);
         Ok(())
     }
-    fn capacity(&self, _: &BTreeSet<u32>) -> io::Result<Capacity> {
-        Ok(Capacity::default())
+    fn capacity(&self, guests: &BTreeSet<u32>) -> io::Result<Capacity> {
+        let unmeasured = |id: &u32| GuestMemory { guest: *id, mebibytes: 0 };
+        Ok(Capacity { guests: guests.iter().map(unmeasured).collect(), ..Capacity::default() })
     }
     fn is_installing(&self) -> bool {
         self.world().processes.is_installing

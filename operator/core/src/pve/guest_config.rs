@@ -191,6 +191,12 @@ impl GuestConfig {
         self.value("onboot") == Some("1")
     }
 
+    /// The most memory that it may use. Proxmox VE's default is 512 MiB.
+    pub fn memory_mebibytes(&self) -> u32 {
+        let amount = self.value("memory").map(|value| value.trim_start_matches("current="));
+        amount.and_then(|amount| amount.split(',').next()?.parse().ok()).unwrap_or(512)
+    }
+
     pub(crate) fn is_template(&self) -> bool {
         self.value("template") == Some("1")
     }

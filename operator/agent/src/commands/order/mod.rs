@@ -8,7 +8,11 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use anyhow::{Context as _, anyhow, bail, ensure};
+use jiff::Zoned;
+use jiff::civil::Time;
+use jiff::tz::TimeZone;
 use pvecm_core::ids::NodeName;
+use pvecm_core::pve::node_settings::SettingKind;
 use pvecm_core::pve::references::ReferenceKind;
 use pvecm_core::rollout::maintenance::orders::{Action, Findings, Order, OrderResult, OrderState};
 use serde_json::Value;
@@ -80,25 +84,42 @@ async fn check(host: &Host, programs: &Programs, findings: &mut Findings) -> any
     if !query::own_daemons(host).is_empty() {
         findings.ceph_objection = query::check_stop(host).await.err().map(|it| it.to_string());
     }
-    let jobs = host.node_files.read_references(ReferenceKind::BackupJob)?.unwrap_or_default();
-    if String::from_utf8_lossy(&jobs).lines().any(|line| line.starts_with("vzdump:")) {
+    let files = [
+        host.node_files.read_references(ReferenceKind::BackupJob)?.unwrap_or_default(),
+        host.node_files.read_settings(SettingKind::CronBackupJob)?,
+    ];
+    let is_job = |line: &str| !line.starts_with('#') && line.contains("vzdump");
+    if files.iter().any(|file| String::from_utf8_lossy(file).lines().any(is_job)) {
         let jobs =
             programs.output("pvesh", &["get", "/cluster/backup", "--output-format", "json"])?;
-        let now_secs = host.clock.time().as_second();
-        let next =
-            next_backup(&serde_json::from_str::<Vec<Value>>(&jobs)?, &host.machine.hostname());
-        findings.backup_due_seconds = next.filter(|next| next - now_secs <= DUE_WITHIN_SECS);
+        let now = host.clock.time().to_zoned(TimeZone::system());
+        let jobs: Vec<Value> = serde_json::from_str(&jobs)?;
+        let next = next_backup(&jobs, &host.machine.hostname(), &now);
+        let is_due = |next: &i64| next - now.timestamp().as_second() <= DUE_WITHIN_SECS;
+        findings.backup_due_seconds = next.filter(is_due);
     }
     Ok(())
 }
 
 /// When the next of these jobs starts on a node.
-fn next_backup(jobs: &[Value], node: &str) -> Option<i64> {
+fn next_backup(jobs: &[Value], node: &str, now: &Zoned) -> Option<i64> {
     let is_off =
         |job: &&Value| matches!(job["enabled"].to_string().trim_matches('"'), "0" | "false");
     let own =
         jobs.iter().filter(|job| !is_off(job) && job["node"].as_str().is_none_or(|it| it == node));
-    own.filter_map(|job| job["next-run"].as_i64()).min()
+    own.filter_map(|job| job["next-run"].as_i64().or_else(|| next_cron_start(job, now))).min()
+}
+
+/// Proxmox VE computes no next run for a job in vzdump.cron, which has a time and days of the week.
+fn next_cron_start(job: &Value, now: &Zoned) -> Option<i64> {
+    let time = Time::strptime("%H:%M", job["starttime"].as_str()?).ok()?;
+    let mut start = now.with().time(time).build().ok()?;
+    if start < *now {
+        start = start.tomorrow().ok()?;
+    }
+    let day = start.strftime("%a").to_string().to_lowercase();
+    let runs_that_day = job["dow"].as_str().is_none_or(|days| days.contains(&day));
+    runs_that_day.then(|| start.timestamp().as_second())
 }
 
 fn handle_guest(host: &Host, order: &Order, programs: &Programs) -> anyhow::Result<()> {
@@ -168,6 +189,18 @@ mod tests {
             json!({"node": "n1", "next-run": 4}),
             json!({"enabled": 1, "next-run": 3}),
         ];
-        assert_eq!(["n1", "n2"].map(|node| next_backup(&jobs, node)), [Some(3), Some(2)]);
+        let next = ["n1", "n2"].map(|node| next_backup(&jobs, node, &a_thursday()));
+        assert_eq!(next, [Some(3), Some(2)]);
+    }
+
+    #[test]
+    fn a_job_in_vzdump_cron_is_due_at_its_time_on_its_days() {
+        let next = |job: Value| next_backup(&[job], "n1", &a_thursday());
+        assert_eq!(next(json!({"starttime": "00:10", "dow": "mon,thu"})), Some(600));
+        assert_eq!(next(json!({"starttime": "00:10", "dow": "fri"})), None);
+    }
+
+    fn a_thursday() -> Zoned {
+        jiff::Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC)
     }
 }

@@ -12,7 +12,7 @@ use super::maintenance::SERVER_RETURNS_WITHIN;
 use crate::components::env::Env;
 use crate::host::job::Job;
 use crate::host::maintenance::orders::{self, Readiness};
-use crate::host::maintenance::{obstacles, onboot};
+use crate::host::maintenance::{guest, obstacles, onboot};
 use crate::ports::{Host, Note};
 
 /// The pause between two rounds.
@@ -104,16 +104,16 @@ fn round(
 ) -> io::Result<Round> {
     note_excused_node(host, work.excused_node.as_deref())?;
     let (results, is_working) = orders::carry_out(host, &work.orders, readiness)?;
-    let wished = work.kept_off.iter().copied().filter(|_| !readiness.is_paused).collect();
-    let (kept_off, failure) = match onboot::apply(host, &wished) {
+    let desired = work.kept_off.iter().copied().filter(|_| !readiness.is_paused).collect();
+    let (kept_off, failure) = match onboot::apply(host, &desired) {
         Ok(kept_off) => (kept_off, None),
-        Err(error) => (&onboot::recorded(host)? - &wished, Some(error)),
+        Err(error) => (&onboot::recorded(host)? - &desired, Some(error)),
     };
     let failure = failure.map(|error| format!("the agent cannot edit `onboot`: {error}"));
     let running_guests = host.guests.running_guests();
     let capacity = running_guests.as_ref().and_then(|running| {
         let has_same_guests = |it: &Capacity| it.guests.iter().map(|it| &it.guest).eq(running);
-        measured.filter(has_same_guests).or_else(|| host.orders.capacity(running).ok())
+        measured.filter(has_same_guests).or_else(|| guest::capacity(host, running).ok())
     });
     let report = WorkReport {
         results,

@@ -1,9 +1,11 @@
 //! Finds a guest, wherever it is now.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::IpAddr;
 
 use pvecm_core::pve::guest_config::GuestConfig;
+use pvecm_core::rollout::maintenance::orders::Capacity;
 
 use crate::ports::Host;
 
@@ -24,6 +26,16 @@ pub fn find(host: &Host, id: u32) -> io::Result<Option<Guest>> {
         }
     }
     Err(io::Error::other(format!("the configuration of guest {id} is being replaced")))
+}
+
+/// This node's room for guests. A guest whose use cannot be measured counts with all its memory.
+pub fn capacity(host: &Host, running: &BTreeSet<u32>) -> io::Result<Capacity> {
+    let mut capacity = host.orders.capacity(running)?;
+    for unmeasured in capacity.guests.iter_mut().filter(|it| it.mebibytes == 0) {
+        let guest = find(host, unmeasured.guest)?;
+        unmeasured.mebibytes = guest.map_or(0, |it| it.config.memory_mebibytes());
+    }
+    Ok(capacity)
 }
 
 /// The address for a login to a node. `None` for this one.

@@ -15,10 +15,10 @@ pub fn recorded(host: &Host) -> io::Result<BTreeSet<u32>> {
     Ok(small_file::read_json(host, DiskFile::KeptOff).or_fail()?.unwrap_or_default())
 }
 
-/// Edits at most one guest, and returns the wished and recorded ones that are dealt with.
-pub fn apply(host: &Host, wished: &BTreeSet<u32>) -> io::Result<BTreeSet<u32>> {
+/// Edits at most one guest, and returns the desired and recorded ones that are dealt with.
+pub fn apply(host: &Host, desired: &BTreeSet<u32>) -> io::Result<BTreeSet<u32>> {
     let mut record = recorded(host)?;
-    let mut done = &record - wished;
+    let mut done = &record - desired;
     // pve-guests reads the setting while the machine is starting.
     if let Some(id) = done.first().copied().filter(|_| !host.inspector.is_in_transition()) {
         if let Some(guest) = find(host, id)?.filter(|it| !it.config.starts_at_boot()) {
@@ -28,7 +28,7 @@ pub fn apply(host: &Host, wished: &BTreeSet<u32>) -> io::Result<BTreeSet<u32>> {
         done.remove(&id);
         store(host, &record)?;
     }
-    for id in wished {
+    for id in desired {
         let Some(guest) = find(host, *id)?.filter(|it| it.config.starts_at_boot()) else {
             done.insert(*id);
             continue;

@@ -14,6 +14,10 @@ use crate::ports::Host;
 pub fn after_migration(host: &Host, id: u32, target: &str) -> io::Result<Option<String>> {
     let locked = guest::find(host, id)?.filter(|it| it.config.lock() == Some("migrate"));
     let Some(Guest { node, is_container, .. }) = locked else { return Ok(None) };
+    // Without quorum, /etc/pve may not show that the guest has arrived, and the wrong process would end.
+    if !host.pmxcfs.writable() {
+        return Err(io::Error::other(format!("{} has no quorum", host.machine.hostname())));
+    }
     let source = host.machine.hostname();
     let run = |node: &str, line: String| {
         host.guests.run_on_node(&line, node, guest::address_of(host, node)?)

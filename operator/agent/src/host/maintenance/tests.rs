@@ -3,7 +3,7 @@ use std::time::Duration;
 use pvecm_core::rollout::maintenance::orders::{Action, Order, OrderState};
 
 use super::orders::{self, Readiness};
-use super::{obstacles, onboot};
+use super::{guest, obstacles, onboot, recovery};
 use crate::ports::DiskFile;
 use crate::testing::FakeHost;
 
@@ -97,4 +97,21 @@ fn a_guest_is_recorded_before_it_loses_onboot_and_until_it_has_that_back() {
     fake.world().health.is_shutting_down = false;
     assert!(onboot::apply(&fake.host(), &[].into()).is_err(), "qm set is due now");
     assert_eq!(onboot::recorded(&fake.host()).unwrap(), [100].into());
+}
+
+#[test]
+fn a_guest_whose_use_cannot_be_measured_counts_with_all_its_memory() {
+    for (config, mebibytes) in [("memory: 8192", 8192), ("memory: current=2048", 2048), ("", 512)] {
+        let capacity = guest::capacity(&with_guests([100], config).host(), &[100].into()).unwrap();
+        assert_eq!(capacity.guests[0].mebibytes, mebibytes);
+    }
+}
+
+#[test]
+fn no_process_of_a_killed_migration_is_stopped_without_quorum() {
+    let fake = with_guests([100], "lock: migrate\n");
+    fake.world().pmxcfs_conf = Some(Vec::new());
+    fake.world().corosync_runs = false;
+    let refusal = recovery::after_migration(&fake.host(), 100, "n2").unwrap_err();
+    assert_eq!(refusal.to_string(), "n1 has no quorum");
 }

@@ -33,11 +33,11 @@ impl Judge<'_> {
     /// The run for a request that has not had one.
     pub(super) fn requested_run(&self) -> Option<Run> {
         let stored = self.maintenance.run.as_ref();
-        let wishes = &self.maintenance.wishes;
+        let inputs = &self.maintenance.inputs;
         let (spec, annotation) =
             stored.map_or((0, 0), |it| (it.spec_generation, it.annotation_generation));
-        let of_spec = wishes.of_spec.as_ref().filter(|it| it.generation > spec);
-        let of_annotation = wishes.of_annotation.as_ref().filter(|it| it.generation > annotation);
+        let of_spec = inputs.of_spec.as_ref().filter(|it| it.generation > spec);
+        let of_annotation = inputs.of_annotation.as_ref().filter(|it| it.generation > annotation);
         // The spec's request does not replace a plan that an administrator may be reading.
         let of_spec =
             of_spec.filter(|_| of_annotation.is_none() && stored.is_none_or(Run::has_ended));
@@ -164,7 +164,7 @@ impl Judge<'_> {
     ) -> Result<Preflight, Outstanding> {
         let mut found = Preflight::default();
         let mut objections = BTreeSet::new();
-        if self.maintenance.wishes.has_other_run {
+        if self.maintenance.inputs.has_other_run {
             objections.insert(
                 "a run of `maintenance each` has not ended; run `kubectl pvecm maintenance abort`"
                     .to_owned(),

@@ -7,7 +7,7 @@ use super::options::Options;
 use super::orders::WorkReport;
 use super::permission::{Answer, MaintenanceState, Permission};
 use super::placement::{NodeFacts, Placer};
-use super::run::{Run, Wishes};
+use super::run::{Run, RunInputs};
 
 /// What the API objects say about the maintenance of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub struct Maintenance {
     /// The run in the stored status.
     pub run: Option<Run>,
     /// The requests for a run, and the administrator's replies.
-    pub wishes: Wishes,
+    pub inputs: RunInputs,
 }
 
 impl Maintenance {

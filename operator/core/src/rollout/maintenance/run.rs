@@ -148,9 +148,9 @@ pub struct Run {
     pub annotation_generation: i64,
 }
 
-/// What the administrator has said about runs.
+/// The administrator's requests for a run, and the replies to it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Wishes {
+pub struct RunInputs {
     /// The request in the spec.
     pub of_spec: Option<RunRequest>,
     /// The request of a command or a button.

@@ -41,20 +41,20 @@ impl Judge<'_> {
     }
 
     fn continued_run(&self, run: Run) -> Run {
-        let wishes = &self.maintenance.wishes;
+        let inputs = &self.maintenance.inputs;
         let used = |run: Run| Run { token: run.token + 1, since_seconds: self.now_secs, ..run };
         // Before its approval, only a run of the spec is announced.
-        let is_reverted = run.is_announced && wishes.of_spec.as_ref() != Some(&run.request);
+        let is_reverted = run.is_announced && inputs.of_spec.as_ref() != Some(&run.request);
         match run.state {
             RunState::Refused | RunState::Aborted | RunState::Done => run,
-            _ if wishes.abort == Some(run.token) => aborted(used(run)),
+            _ if inputs.abort == Some(run.token) => aborted(used(run)),
             RunState::WaitingForApproval if is_reverted => aborted(used(run)),
-            RunState::WaitingForApproval if wishes.resume == Some(run.token) => {
+            RunState::WaitingForApproval if inputs.resume == Some(run.token) => {
                 let state = RunState::Running;
                 let message = "it was approved".to_owned();
                 Run { state, message, report: Vec::new(), is_announced: true, ..used(run) }
             }
-            RunState::Stopped if wishes.resume == Some(run.token) => {
+            RunState::Stopped if inputs.resume == Some(run.token) => {
                 Run { state: RunState::Running, message: "it was resumed".to_owned(), ..used(run) }
             }
             RunState::WaitingForApproval | RunState::Stopped => run,
@@ -220,17 +220,25 @@ impl Judge<'_> {
         if let Some(held) = self.maintenance.permission.as_ref().filter(|it| it.node == node) {
             return Err(held_up(run, held, idle_secs));
         }
-        let at_home = self.maintenance.comeback.running_on(node).cloned().unwrap_or_default();
-        let away = &run.guests.iter().copied().collect::<BTreeSet<u32>>() - &at_home;
+        let mut before: BTreeSet<u32> = run.guests.iter().copied().collect();
+        let away = match self.maintenance.comeback.running_on(node) {
+            Some(at_home) => &before - at_home,
+            None if before.is_empty() => BTreeSet::new(),
+            None if run.is_aborted => {
+                run.report.push(format!("{node}: it is not known which guests it runs"));
+                before.clear();
+                BTreeSet::new()
+            }
+            None => return Err(Halt::Wait(format!("{node}: its agent reports no guests"))),
+        };
         if !away.is_empty() {
             let waiting = format!("{node}: waiting for {}", named_guests(&away));
             if run.message != waiting || idle_secs < HA_RETURNS_WITHIN_SECS {
                 return Err(Halt::Wait(waiting));
             }
             run.report.push(format!("{node}: no longer runs {}", named_guests(&away)));
-        } else if !run.guests.is_empty() {
-            let guests = named_guests(&run.guests.iter().copied().collect());
-            run.report.push(format!("{node}: runs {guests} as before"));
+        } else if !before.is_empty() {
+            run.report.push(format!("{node}: runs {} as before", named_guests(&before)));
         }
         run.guests.clear();
         if run.boot_id.take().is_some_and(|old| self.boot_id(node).is_some_and(|now| now != old)) {

@@ -108,7 +108,7 @@ fn every_obstacle_is_listed_at_once() {
     let mut site = Site::new(&[(200, "n2", "")]);
     site.failing = Some("the check of n1");
     site.findings.ceph_objection = Some("unsafe to stop osd.1".into());
-    site.case.maintenance.wishes.has_other_run = true;
+    site.case.maintenance.inputs.has_other_run = true;
     let report = site.request(Options::default());
     for phrase in ["check of n1 has failed", "osd.1; to go on", "`maintenance each`", "guest 200"] {
         assert!(report.contains(phrase), "{report}");

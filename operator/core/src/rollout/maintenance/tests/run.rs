@@ -151,7 +151,7 @@ fn only_a_higher_generation_in_the_spec_is_a_request_and_it_waits_for_approval()
         let nodes = Vec::new();
         let options = Options::default();
         let request = RunRequest { generation, kind, nodes, options, timeout_seconds: None };
-        site.case.maintenance.wishes.of_spec = Some(request);
+        site.case.maintenance.inputs.of_spec = Some(request);
         site.settle()
     };
     assert_eq!(
@@ -165,6 +165,16 @@ fn only_a_higher_generation_in_the_spec_is_a_request_and_it_waits_for_approval()
         RunState::WaitingForApproval,
         "an old reply approves nothing"
     );
-    site.case.maintenance.wishes.of_spec = None;
+    site.case.maintenance.inputs.of_spec = None;
     assert_eq!(site.settle(), RunState::Aborted, "a revert withdraws the request");
+}
+
+#[test]
+fn a_missing_report_is_not_taken_for_stopped_guests() {
+    let mut site = approved();
+    site.until(|run| run.step == Step::Return);
+    site.case.maintenance.permission = None;
+    site.case.maintenance.comeback.nodes.get_mut("n1").unwrap().running = None;
+    let run = site.case.judge().next_run().unwrap();
+    assert_eq!((run.step, run.message.as_str()), (Step::Return, "n1: its agent reports no guests"));
 }

@@ -80,19 +80,19 @@ impl Site {
         let kind = RunKind::Upgrade;
         let nodes = Vec::new();
         let request = RunRequest { generation, kind, nodes, options, timeout_seconds: None };
-        self.case.maintenance.wishes.of_annotation = Some(request);
+        self.case.maintenance.inputs.of_annotation = Some(request);
         self.settle();
         self.run().report.join("\n")
     }
 
     /// Approves or resumes the run.
     pub fn resume(&mut self) -> &mut Self {
-        self.case.maintenance.wishes.resume = Some(self.run().token);
+        self.case.maintenance.inputs.resume = Some(self.run().token);
         self
     }
 
     pub fn abort(&mut self) -> &mut Self {
-        self.case.maintenance.wishes.abort = Some(self.run().token);
+        self.case.maintenance.inputs.abort = Some(self.run().token);
         self
     }
 
