@@ -132,7 +132,7 @@ pub fn for_own_kernels(mut spec: Value) -> Value {
 pub fn cluster_of(lab: &Lab, links: &Value) -> Value {
     let hosts = lab.hosts();
     let nodes = hosts.iter().filter(|host| !host.is_witness());
-    cluster(&nodes.map(pvecm_e2e::Host::name).collect::<Vec<_>>(), links)
+    cluster(&nodes.map(Host::name).collect::<Vec<_>>(), links)
 }
 
 /// A scenario with this spec sees only the changes that it asks for. The samples have the defaults.
@@ -294,7 +294,7 @@ pub fn assert_no_lost_write(lab: &Lab) -> Result<()> {
 
 /// Checks that every host stayed quorate and writable in the same membership since `from`.
 pub fn assert_undisturbed(lab: &Lab, from: u64) -> Result<()> {
-    undisturbed(lab, &lab.hosts().iter().map(pvecm_e2e::Host::name).collect::<Vec<_>>(), from)
+    undisturbed(lab, &lab.hosts().iter().map(Host::name).collect::<Vec<_>>(), from)
 }
 
 /// Like [`assert_undisturbed`], for some of the hosts.
@@ -391,7 +391,7 @@ pub fn wait_connected(lab: &Lab, link: u8, deadline: Duration) -> Result<Duratio
     let began = Instant::now();
     wait_until(deadline, &format!("link {link} connected on every pair"), || {
         let hosts = lab.hosts();
-        for host in hosts.iter().map(pvecm_e2e::Host::name) {
+        for host in hosts.iter().map(Host::name) {
             let peers = knet(lab, host, link, "connected").map_err(|error| format!("{error:#}"))?;
             let up = peers.iter().filter(|(_, connected)| *connected == 1).count();
             if up != hosts.len() - 1 {
