@@ -36,6 +36,35 @@ fn a_backup_restores_the_server_on_a_new_machine() -> Result<()> {
     site.assert_quorum_was_kept()
 }
 
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_lost_database_is_named_with_the_backup_of_its_first_day() -> Result<()> {
+    let site = Site::up("server-loss", 1, Level::Hosts)?;
+    let server = site.server()?;
+    server.sh("systemctl is-active pvecm-server-backup-hosts.timer")?;
+    server.sh("for _ in 1 2; do systemctl start pvecm-server-backup-hosts; done")?;
+    let objects = identities(&server)?;
+    // A mount point, on a file system that can be filled.
+    let data = "/var/lib/pvecm-server/etcd";
+    let on_own_disk = format!("mount -t tmpfs -o size=400M,mode=0700 etcd {data}");
+    let truncation = format!("truncate --size=40K {data}/member/snap/db");
+    for (damage, cause) in [(on_own_disk, "db is gone"), (truncation, "db is cut short")] {
+        server.sh(&format!(
+            "systemctl stop 'pvecm-server*'; {damage}; systemctl start pvecm-server"
+        ))?;
+        let said = server.sh("! pvecmctl server status")?;
+        ensure!(said.contains(cause), "{said}");
+        let step = said.split('`').nth(1).context("it names no command")?;
+        println!("{said}{}", server.sh(&format!("{step} --yes"))?);
+        ensure!(identities(&server)? == objects, "the objects differ from:\n{objects}");
+    }
+    server.sh(&format!("! cat /dev/zero > {data}/filler"))?;
+    server.sh("pvecmctl server status | grep 'has 0 MiB free'")?;
+    server.sh(&format!("rm {data}/filler; systemctl restart pvecm-server"))?;
+    server.sh("pvecmctl server status --wait 120")?;
+    site.assert_manages(2)
+}
+
 /// Lists objects from the beginning, the middle and the end of etcd's keys.
 fn identities(server: &Host<'_>) -> Result<String> {
     let kinds = "crd,clusterroles,pveclusters,pvehosts,serviceaccounts,validatingadmissionpolicies";
@@ -56,7 +85,7 @@ fn is_safe_to_interrupt(server: &Host<'_>) -> Result<()> {
     server.sh(&format!(
         "{RESTORE} --yes >/dev/null 2>&1 &
          timeout 60 sh -c 'cd /var/lib/pvecm-server
-             until [ -d replaced/etcd ] && [ -d etcd/member ]; do sleep 0.01; done'
+             until [ -d replaced/etcd/member ] && [ -d etcd/member ]; do sleep 0.01; done'
          kill -KILL $!"
     ))?;
     server.crash()?;

@@ -35,6 +35,7 @@ fn survives_an_upgrade_and_removal_and_reinstallation() -> Result<()> {
     refuses(&server, INSTALL, "The upgrade needs a backup")?;
     server.sh("cd /var/backups; rm pvecm-server; mv kept pvecm-server")?;
 
+    server.sh("systemctl start pvecm-server-backup-hosts")?;
     let before = backups(&server)?;
     let operator = server.sh("pidof pvecm-operator")?;
     site.types(INSTALL)?;

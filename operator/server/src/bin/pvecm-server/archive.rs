@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 
 /// Changes only if an older version would restore a backup wrongly. Older formats stay readable.
 const FORMAT: u32 = 1;
+/// The keys of the operator's resources begin with this.
+pub const OWN_KEYS: &str = "/registry/pvecm.io/";
 
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -74,7 +76,7 @@ impl Archive {
 
     /// Counts the objects of one of the operator's resources.
     pub fn count(&self, resource: &str) -> usize {
-        let prefix = format!("/registry/pvecm.io/{resource}/");
+        let prefix = format!("{OWN_KEYS}{resource}/");
         self.entries.iter().filter(|entry| entry.key.starts_with(&prefix)).count()
     }
 }

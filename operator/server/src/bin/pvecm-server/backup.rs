@@ -1,5 +1,6 @@
 //! `backup`: saves etcd's keys at one revision, with the server's keys and settings.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use anyhow::{Context as _, Result, ensure};
 use etcd_client::{Client, GetOptions, ResponseHeader};
 use pvecm_server::files::PRIVATE;
 
-use crate::archive::{Archive, Entry};
+use crate::archive::{Archive, Entry, OWN_KEYS};
 use crate::installation::{self, BACKUPS};
 
 /// The keys per request. A plan can have 1.5 MB.
@@ -28,6 +29,33 @@ pub fn run(file: Option<PathBuf>) -> Result<PathBuf> {
     let file = store()?;
     prune(Path::new(BACKUPS), keep, &file)?;
     Ok(file)
+}
+
+/// Writes a backup if the newest one has other clusters or hosts, so that a new server does not wait a day
+/// for its first one. A server that is down is no failure of this check.
+pub fn run_if_hosts_differ() -> Result<()> {
+    let Ok(present) = installation::with_etcd(clusters_and_hosts) else { return Ok(()) };
+    let newest = list(Path::new(BACKUPS))?.pop().map(fs::read).transpose()?;
+    let saved = newest.and_then(|bytes| Archive::decode(&bytes).ok()).map(|it| it.entries);
+    let saved = saved.into_iter().flatten().map(|entry| entry.key);
+    let saved: BTreeSet<String> = saved.filter(|key| is_cluster_or_host(key)).collect();
+    // The backup of a server that has lost its objects must not become the newest one.
+    if present != saved && !present.is_empty() && installation::ensure_data_is_complete().is_ok() {
+        run(None)?;
+    }
+    Ok(())
+}
+
+fn is_cluster_or_host(key: &str) -> bool {
+    let resource = key.strip_prefix(OWN_KEYS).and_then(|rest| rest.split('/').next());
+    matches!(resource, Some("pveclusters" | "pvehosts"))
+}
+
+async fn clusters_and_hosts(mut client: Client) -> Result<BTreeSet<String>> {
+    let found =
+        client.get(OWN_KEYS, Some(GetOptions::new().with_prefix().with_keys_only())).await?;
+    let keys = found.kvs().iter().filter_map(|pair| pair.key_str().ok());
+    Ok(keys.filter(|key| is_cluster_or_host(key)).map(str::to_owned).collect())
 }
 
 /// Writes a backup into the backup directory without deleting any.

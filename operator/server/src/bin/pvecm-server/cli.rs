@@ -75,6 +75,9 @@ enum Command {
     Backup {
         /// A new file. Default: one in /var/backups/pvecm-server, where the oldest are deleted.
         file: Option<PathBuf>,
+        /// Only if the newest backup has other clusters or hosts. For the units.
+        #[arg(long, hide = true, conflicts_with = "file")]
+        if_hosts_differ: bool,
     },
     /// Replace the data, keys and settings with those of a backup.
     #[command(after_help = "Example: pvecmctl server restore backup.tar.gz")]
@@ -122,7 +125,8 @@ impl Cli {
             Command::Revoke { login } => logins::revoke(&login)?,
             Command::Page => match page::exec()? {},
             Command::Forward => forward::run()?,
-            Command::Backup { file } => println!("{}", backup::run(file)?.display()),
+            Command::Backup { if_hosts_differ: true, .. } => backup::run_if_hosts_differ()?,
+            Command::Backup { file, .. } => println!("{}", backup::run(file)?.display()),
             Command::Restore { file, yes } => return restore::run(&file, yes),
             Command::Renew => renew()?,
             Command::Run { component } => match services::exec(component)? {},

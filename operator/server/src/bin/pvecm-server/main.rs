@@ -4,6 +4,7 @@ mod archive;
 mod backup;
 mod cli;
 mod confinement;
+mod database;
 mod forward;
 mod init;
 mod installation;

@@ -8,6 +8,7 @@ use pvecm_server::files::PRIVATE;
 use pvecm_server::{OPERATOR_NAMESPACE, PVE_NAMESPACE};
 use serde_json::json;
 
+use crate::database;
 use crate::installation::{self, ADMIN_KUBECONFIG};
 
 const MANIFESTS: &str = "/usr/share/pvecm-server/manifests.yaml";
@@ -39,6 +40,7 @@ pub fn apply() -> Result<()> {
         wait_for(&format!("/apis/pvecm.io/v1alpha1/{resource}?limit=1"))
             .with_context(|| format!("the API server does not serve {resource}"))?;
     }
+    database::note_filled()?;
     // Enrolment needs this object, and may begin as soon as the operator runs.
     wait_for(&format!("/api/v1/namespaces/{PVE_NAMESPACE}/configmaps/kube-root-ca.crt"))
         .context("the controller manager has not published the CA")?;

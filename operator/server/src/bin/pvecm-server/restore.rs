@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{self, IsTerminal as _};
 use std::path::Path;
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -14,7 +14,7 @@ use pvecm_server::{Address, Component, Config};
 use crate::archive::{Archive, Entry};
 use crate::installation::{self, CONFIG, ETCD_DATA, PKI, RESTORING, RETIRED, SETTINGS, STATE};
 use crate::login_objects::is_login_key;
-use crate::{backup, network, services, status};
+use crate::{backup, database, network, services, status};
 
 /// Holds the files that the last restore has replaced.
 const REPLACED: &str = "/var/lib/pvecm-server/replaced";
@@ -84,7 +84,10 @@ fn replace(archive: &Archive, config: &Config) -> Result<()> {
     }
     installation::create_directory(REPLACED, 0o700)?;
     let aside = |name| Path::new(REPLACED).join(name);
-    set_aside(Path::new(ETCD_DATA), &aside("etcd"))?;
+    // etcd's own directory may be a mount point.
+    installation::create_directory(&format!("{REPLACED}/etcd"), 0o700)?;
+    set_aside(&Path::new(ETCD_DATA).join("member"), &aside("etcd/member"))?;
+    installation::remove(database::WAS_FILLED)?;
     set_aside(Path::new(PKI), &aside("pki"))?;
     // /etc may be another file system, so this file is copied.
     if Path::new(CONFIG).exists() && !aside("config.yaml").exists() {
@@ -109,7 +112,9 @@ fn set_aside(directory: &Path, aside: &Path) -> Result<()> {
     if aside.exists() || !directory.exists() {
         return installation::remove(directory);
     }
-    fs::rename(directory, aside)
+    // `mv` also works between file systems.
+    installation::output(Command::new("mv").arg(directory).arg(aside), "")
+        .map(drop)
         .with_context(|| format!("cannot move {} to {}", directory.display(), aside.display()))
 }
 

@@ -6,11 +6,11 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, bail};
 use pvecm_server::{Component, Pki};
 
 use crate::installation::{self, BINARIES, ETCD_DATA, output};
-use crate::{key_change, tuning};
+use crate::{database, key_change, tuning};
 
 /// Starts, stops and restarts all other units.
 pub const SERVER: &str = "pvecm-server.service";
@@ -32,9 +32,17 @@ pub fn systemctl(verb: &str, units: &[&str]) -> Result<()> {
 
 /// Returns a unit's state, such as `active` or `failed`.
 pub fn state(unit: &str) -> Result<String> {
-    let show = ["show", "--property=ActiveState", "--value", unit];
-    let state = output(Command::new("systemctl").args(show), "");
-    Ok(state.with_context(|| format!("cannot read the state of {unit}"))?.trim().to_owned())
+    property(unit, "ActiveState")
+}
+
+/// Whether a service is down, and systemd has already restarted it.
+pub fn keeps_failing(unit: &str) -> Result<bool> {
+    Ok(state(unit)? == "activating" && property(unit, "NRestarts")? != "0")
+}
+
+fn property(unit: &str, name: &str) -> Result<String> {
+    let value = output(Command::new("systemctl").args(["show", "--value", "-p", name, unit]), "");
+    Ok(value.with_context(|| format!("cannot read the state of {unit}"))?.trim().to_owned())
 }
 
 /// Replaces this process with a component. Its unit provides only the keys that it needs.
@@ -42,6 +50,12 @@ pub fn exec(component: Component) -> Result<Infallible> {
     let credentials = env::var_os("CREDENTIALS_DIRECTORY")
         .with_context(|| format!("only {} can run this command", unit(component)))?;
     let config = installation::config()?;
+    // An empty database would look like a server that manages no cluster.
+    if component == Component::Etcd
+        && let Some(loss) = database::loss()
+    {
+        bail!("{loss}; `pvecmctl server status` names the next step");
+    }
     if component == Component::ApiServer {
         key_change::delete_outdated_objects(&Pki::at(&credentials))?;
     }

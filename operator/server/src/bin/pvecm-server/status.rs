@@ -7,13 +7,13 @@ use std::process::ExitCode;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use jiff::Timestamp;
 use pvecm_server::{Component, Config, OPERATOR_NAMESPACE, kubeconfig};
 use serde_json::Value;
 
 use crate::installation::{self, ADMIN_KUBECONFIG, BACKUPS, CONFIG};
-use crate::{backup, forward, page, ports, services};
+use crate::{backup, database, forward, page, ports, services};
 
 /// Prints one line per check, as soon as all pass or `patience` has run out.
 pub fn run(patience: Duration) -> Result<ExitCode> {
@@ -25,6 +25,10 @@ pub fn run(patience: Duration) -> Result<ExitCode> {
     installation::ensure_data_is_complete()?;
     let end = Instant::now() + patience;
     // The other checks would only show the symptoms.
+    if let Err(cause) = database::check() {
+        println!("FAILED  {cause:#}");
+        return Ok(ExitCode::FAILURE);
+    }
     let conflicts = ports::conflicts(&config)?;
     if !conflicts.is_empty() {
         // The next step is a restart, and an etcd that is stopped while it creates its database never
@@ -54,7 +58,7 @@ pub fn run(patience: Duration) -> Result<ExitCode> {
 fn check(config: &Config) -> [(&'static str, Result<String>); 7] {
     let running = |component| ensure_active(services::unit(component));
     [
-        ("etcd", running(Component::Etcd).and_then(|()| etcd())),
+        ("etcd", etcd()),
         ("API server", running(Component::ApiServer).and_then(|()| api_server(config))),
         ("controller manager", running(Component::ControllerManager).map(|()| "running".into())),
         ("operator", running(Component::Operator).and_then(|()| operator(config))),
@@ -82,6 +86,14 @@ fn ensure_scheduled(name: &str) -> Result<()> {
 }
 
 fn etcd() -> Result<String> {
+    let unit = services::unit(Component::Etcd);
+    if services::keeps_failing(unit)? {
+        bail!(
+            "it keeps ending; if `journalctl -u {unit}` shows damaged data, {}",
+            database::next_step()?
+        );
+    }
+    ensure_active(unit)?;
     let status = installation::with_etcd(async |mut client| Ok(client.status().await?))?;
     ensure!(status.errors().is_empty(), status.errors().join(", "));
     Ok(format!("{}, {} KiB", status.version(), status.db_size() / 1024))
@@ -151,7 +163,7 @@ fn backups() -> Result<String> {
     ensure_scheduled("pvecm-server-backup")?;
     Ok(match backup::list(Path::new(BACKUPS))?.last() {
         Some(newest) => format!("daily, newest {}", newest.display()),
-        None => "daily, none yet".to_owned(),
+        None => "daily, and after the first host is enrolled".to_owned(),
     })
 }
 
