@@ -83,6 +83,13 @@ pub struct OutsideCopyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     pub failure: Option<String>,
+    /// When the node last restored the copy on a private pmxcfs, and found it complete.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rehearsed_at: Option<Time>,
+    /// Why its last attempt at that has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1024))]
+    pub rehearsal_failure: Option<String>,
 }
 
 impl OutsideCopyStatus {

@@ -2389,6 +2389,16 @@ spec:
                         description: Its recipient.
                         maxLength: 62
                         type: string
+                      rehearsalFailure:
+                        description: Why its last attempt at that has failed.
+                        maxLength: 1024
+                        nullable: true
+                        type: string
+                      rehearsedAt:
+                        description: When the node last restored the copy on a private pmxcfs, and found it complete.
+                        format: date-time
+                        nullable: true
+                        type: string
                       signer:
                         description: The public key with which it is signed, for the recovery sheet.
                         maxLength: 64

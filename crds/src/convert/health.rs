@@ -164,6 +164,8 @@ pub fn host_health(status: &PveHostStatus) -> health::HostHealth {
     health.warnings = reported.warnings.iter().map(Into::into).collect();
     health.guests = reported.guest_table.as_ref().map(guest_report);
     health.running_guests = reported.running_guests.as_deref().map(ids_to_core);
+    let refused = status.conditions.iter().find(|it| it.reason == reason::CHANGE_REFUSED);
+    health.refusal = refused.map(|condition| condition.message.clone());
     health
 }
 

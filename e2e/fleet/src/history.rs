@@ -21,15 +21,15 @@ const FUNCTIONS: &str = r#"exec 9<> <(:)
     write() { printf 'memory: %1016s' "$SRANDOM" > "/etc/pve/local/qemu-server/$1.conf"; }
     pause() { read -r -t "$1" -u 9 || true; }"#;
 
-/// The options of `history` and `copy`.
+/// The options of `history`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Args {
     /// The number of guests.
     #[arg(long, default_value_t = 5000, value_parser = clap::value_parser!(u16).range(1..=5000))]
-    pub guests: u16,
+    guests: u16,
     /// Use the debug agent. It builds faster, but its figures are not representative.
     #[arg(long)]
-    pub debug: bool,
+    debug: bool,
 }
 
 /// Alternates rounds with and without the history, so that both see the same machine.

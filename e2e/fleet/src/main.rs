@@ -1,6 +1,6 @@
 //! `pvecm-fleet`, the binary behind `cargo xtask bench fleet`, `cargo xtask bench live`
 //! ([`live`]), `cargo xtask bench history` ([`history`]), `cargo xtask bench idle` ([`idle`]),
-//! `cargo xtask bench copy` and `cargo xtask bench upgrade`.
+//! `cargo xtask bench size` and `cargo xtask bench upgrade`.
 //!
 //! `fleet` measures the memory and CPU use of the operator and the agent, with one cluster and with
 //! a hundred.
@@ -15,10 +15,10 @@ mod idle;
 mod idle_load;
 mod live;
 mod objects;
-mod outside_copy;
 mod process;
 mod release_operator;
 mod single_cluster;
+mod size;
 mod upgrade;
 
 use anyhow::{Result, ensure};
@@ -34,8 +34,8 @@ enum Benchmark {
     Live(live::Args),
     /// Times the writes of pmxcfs with and without the history of /etc/pve.
     History(history::Args),
-    /// Times an outside copy of many guests, beside `tar`.
-    Copy(history::Args),
+    /// Times the history, the status and the outside copy with many or large files in /etc/pve.
+    Size(size::Args),
     /// Measures the idle server and an idle agent, by the number of hosts.
     Idle(idle::Args),
     /// Times an upgrade of three nodes, beside a bare script and the order of Proxmox's guide.
@@ -81,7 +81,7 @@ fn main() -> Result<()> {
         Benchmark::Live(args) => live::measure(&args),
         Benchmark::History(args) => history::measure(&args),
         Benchmark::Idle(args) => idle::measure(&args),
-        Benchmark::Copy(args) => outside_copy::measure(&args),
+        Benchmark::Size(args) => size::measure(&args),
         Benchmark::Upgrade(args) => upgrade::measure(&args),
     }
 }

@@ -122,6 +122,24 @@
 - name: repair
 - name: restore-a-guest
 
+# The copy stays in memory. An overlay stands in for a disk of its own, because a tmpfs is refused.
+- name: copy-rehearsal
+  do:
+  - on: [n1]
+    sh: |
+      mkdir -p /run/pvecm-acceptance; cd /run/pvecm-acceptance; mkdir -p lower upper work copies
+      mount -t overlay copies -o lowerdir=lower,upperdir=upper,workdir=work copies
+      cp /etc/pve/storage.cfg .
+      printf '\ndir: copies\n\tpath /run/pvecm-acceptance/copies\n\tcontent snippets\n\tnodes n1\n' >> /etc/pve/storage.cfg
+  - run: copy enable copies --sheet /run/pvecm-acceptance-sheet.txt
+  - {on: [desk], until: "pvecmctl status | tr -s ' \\n' ' ' | grep 'restored in a rehearsal'"}
+  - run: copy disable
+  - {on: [n1], until: test ! -e /var/lib/pvecm-agent/outside-copy.json}
+  - on: [n1]
+    sh: |
+      cat /run/pvecm-acceptance/storage.cfg > /etc/pve/storage.cfg
+      umount --lazy /run/pvecm-acceptance/copies; rm -rf /run/pvecm-acceptance*
+
 - name: node-rename
   do:
   - run: node rename n2 renamed --yes
@@ -132,7 +150,15 @@
   - run: node rename renamed n2 --yes
 
 - name: maintenance
-- name: maintenance-each
+
+# An upgrade reboots a node in the same way, but needs new packages.
+- name: maintenance-reboot
+  interrupts: [n1, n2, n3, n4]
+  do:
+  - start: maintenance reboot --yes --allow-shutdown
+    reboots: [n2, n3, n4, n1]
+  - {on: [desk], until: "kubectl get pvecluster -o jsonpath='{..status.maintenanceRun.state}' | grep Done"}
+
 - name: read
 - {name: host-away, needs: [power]}
 - {name: host-back, needs: [power]}

@@ -1,7 +1,8 @@
-//! Ends a scenario: each cluster that the product calls Ready must work, and no critical problem may
-//! appear that the scenario does not expect.
+//! Ends a scenario: each cluster that the product calls Ready must work, no critical problem may
+//! appear that the scenario does not expect, and no agent may have exceeded its memory limit.
 
 mod critical;
+mod memory;
 mod ready;
 
 use std::cell::RefCell;
@@ -19,6 +20,7 @@ const SERVER_KUBECTL: &str = "/usr/lib/pvecm-server/bin/kubectl";
 /// Examines a lab whose scenario has just ended. It expects the critical problems with these codes.
 pub(crate) fn check(lab: &Lab, expected: &[&str]) -> Result<()> {
     let ended = Instant::now();
+    memory::check(lab)?;
     ready::check(lab)?;
     critical::check(lab, ended, expected)
 }

@@ -5,6 +5,7 @@ mod from_git;
 mod old_disks;
 mod one_sheet;
 mod real_storage;
+mod rehearsal;
 mod single_host;
 
 use std::fs;
@@ -13,7 +14,9 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use pvecm_e2e::{Host, command};
+use pvecm_e2e::{Host, Lab, Level, Options, agents, binaries, command};
+
+use crate::support::wait_for;
 
 const GUIDE: &str = include_str!("../../../operator/docs/guides/rebuild.md");
 const MOUNT: &str = "mount -t tmpfs nas /mnt/pve/nas";
@@ -36,6 +39,15 @@ fn furnish(host: &Host<'_>) -> Result<()> {
          echo {SECRET} > priv/storage/pbs.pw"
     ))
     .map(drop)
+}
+
+/// A single host with the agent.
+fn furnished(options: Options) -> Result<Lab> {
+    let lab = Lab::up(Options { hosts: 1, level: Level::Hosts, ..options }, &mut |_| ())?;
+    furnish(&lab.host("n1")?)?;
+    agents::put(&lab.host("n1")?, &binaries::package()?)?;
+    wait_for(&lab, "n1", "pvecmctl host-files show")?;
+    Ok(lab)
 }
 
 /// Creates the volumes that this node's guests name, as a restore of their disks would.

@@ -233,6 +233,7 @@ impl Agent {
             executor.select_again();
         }
         env.api.store_pause(ledger_file)?;
+        env.api.complete_ledger(ledger_file)?;
         self.memory.update(env);
         env.identity.refresh_packages(&*env.host.machine);
         if executor.advance(env, ledger_file)? {

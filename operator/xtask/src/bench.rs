@@ -92,7 +92,7 @@ pub fn in_lab(benchmark: &str, arguments: &[String]) -> Result<ExitCode> {
         ("idle", false) => package::build_both(package::Build::Release)?,
         (_, true) => {}
         // These two measure no operator.
-        ("history" | "copy", false) => package::build_shipped()?,
+        ("history" | "size", false) => package::build_shipped()?,
         (_, false) => build_release()?,
     }
     let mut program = Command::new(cargo::target().join("debug/pvecm-fleet"));

@@ -164,10 +164,10 @@ enum Subject {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
-    /// Times an outside copy of many guests, beside `tar`.
+    /// Times the history, the status and the outside copy with many or large files in /etc/pve.
     #[command(disable_help_flag = true)]
-    Copy {
-        /// The options of the benchmark. See `cargo xtask bench copy --help`.
+    Size {
+        /// The options of the benchmark. See `cargo xtask bench size --help`.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
@@ -208,7 +208,7 @@ fn main() -> Result<ExitCode> {
         Command::Bench { what: Subject::Fleet { arguments } } => bench::in_lab("fleet", &arguments),
         Command::Bench { what: Subject::Live { arguments } } => bench::in_lab("live", &arguments),
         Command::Bench { what: Subject::Idle { arguments } } => bench::in_lab("idle", &arguments),
-        Command::Bench { what: Subject::Copy { arguments } } => bench::in_lab("copy", &arguments),
+        Command::Bench { what: Subject::Size { arguments } } => bench::in_lab("size", &arguments),
         Command::Bench { what: Subject::Upgrade { arguments } } => {
             bench::in_lab("upgrade", &arguments)
         }

@@ -10,6 +10,7 @@ use pvecm_core::node::ledger::{Last, ResultCode};
 use pvecm_core::node::state::{InterfaceAddress, Votes};
 use pvecm_core::pve::guest_needs::PlacementFiles;
 use pvecm_core::pve::ha::HaState;
+use pvecm_core::pve::history::Shortened;
 use pvecm_core::pve::history::loss::Deletion;
 use pvecm_core::pve::history::paths::Item;
 use pvecm_core::pve::references::ReferenceKind;
@@ -365,6 +366,9 @@ const HISTORY: &[Case<Host>] = &[
     (Code::OutsideCopyFailed, "/mnt/pve/nas is not mounted", |host| {
         host.inspection.copy_failure = Some("/mnt/pve/nas is not mounted".to_owned());
     }),
+    (Code::CopyRehearsalFailed, "/etc/pve/cluster-id", |host| {
+        host.inspection.rehearsal_failure = Some("/etc/pve/cluster-id: not permitted".to_owned());
+    }),
     (Code::CopyNotOutside, "shares the pool rpool", |host| {
         host.inspection.copy_weakness =
             Some("/copies shares the pool rpool with the system".to_owned());
@@ -389,6 +393,13 @@ const HISTORY: &[Case<Host>] = &[
     (Code::HistoryStopped, "the disk is full", |host| {
         host.history.failure = Some("the disk is full".to_owned());
     }),
+    (Code::HistoryShortened, "/etc/pve/large has lost", |host| {
+        host.history.shortened = Some(Shortened::Full { files: 1, shortest: "large".to_owned() });
+    }),
+    (Code::TooManyGuests, "more than 4096 guests", |host| {
+        host.state.inventory.get_or_insert_default().guests.extend(100..4197);
+    }),
+    (Code::AgentStateLost, "ledger.json was damaged", |host| host.ledger.is_incomplete = true),
     (Code::DatabaseLogDeleted, "The write-ahead log of config.db on n1 was deleted", |host| {
         host.inspection.is_log_deleted = true;
         host.history.failure = Some("the log was deleted".to_owned());

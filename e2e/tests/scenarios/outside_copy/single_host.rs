@@ -2,10 +2,10 @@
 
 use anyhow::{Result, ensure};
 use pvecm_e2e::hosts::interfaces::Layout;
-use pvecm_e2e::{Host, Lab, Level, Options, agents, binaries};
+use pvecm_e2e::{Host, Lab, Options, agents, binaries};
 
 use super::{
-    COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, Saved, furnish,
+    COPIES, ENABLE, FILES, MOUNT, NO_GUEST_HAS_RUN, RELEASE, RESTORE, Saved, furnished,
     output_of_typing, return_disks, typed_from_paper, types,
 };
 use crate::server::refuses;
@@ -23,14 +23,6 @@ const KEPT_STOPPED: &str =
     "echo 'onboot: 1' > /etc/pve/local/qemu-server/103.conf; ha-manager add vm:103 --state stopped";
 const BACKUPS: &str = "ls /var/lib/vz/dump";
 
-fn furnished(options: Options) -> Result<Lab> {
-    let lab = Lab::up(Options { hosts: 1, level: Level::Hosts, ..options }, &mut |_| ())?;
-    furnish(&lab.host("n1")?)?;
-    agents::put(&lab.host("n1")?, &binaries::package()?)?;
-    wait_for(&lab, "n1", "pvecmctl host-files show")?;
-    Ok(lab)
-}
-
 #[test]
 fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     let lab = furnished(Options::scenario("copy-single"))?;
@@ -47,7 +39,9 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     saved.sheet = typed_from_paper(&saved.sheet);
     let files = n1.sh(FILES)?;
     saved.put(&n1)?;
-    types(&n1, "pvecmctl copy verify /mnt/pve/nas --sheet sheet.txt")?;
+    let verified = output_of_typing(&n1, "pvecmctl copy verify /mnt/pve/nas --sheet sheet.txt")?;
+    ensure!(verified.contains("A rehearsal has restored it"), "it was not rehearsed");
+    wait_for(&lab, "n1", "pvecmctl doctor | tr -s ' \\n' ' ' | grep 'restored in a rehearsal'")?;
     refuses(&n1, &format!("{RESTORE} --yes"), "n1 has guests (100, 101, 103)")?;
 
     n1.crash()?;
@@ -67,6 +61,7 @@ fn a_wiped_host_is_restored_and_its_guest_waits() -> Result<()> {
     let list = n1.sh(&format!("{RELEASE} --dry-run"))?;
     for part in [
         "vm-101-disk-0.raw is missing",
+        "n1 lists no backup of it",
         "vm-102-disk-0.raw on n1",
         "`onboot` (100)",
         "often` of jobs.cfg runs without the held guests (101)",

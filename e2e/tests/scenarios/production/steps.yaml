@@ -94,6 +94,7 @@
   - {run: copy enable mistyped, exit: 1, says: [the settings are unchanged]}
   - {run: copy enable backup, says: [The recovery sheet is]}
   - {on: [n1], sh: ls /mnt/backup/pvecm-copies/*/*.tar}
+  - {on: [desk], until: "pvecmctl status | tr -s ' \\n' ' ' | grep 'restored in a rehearsal'"}
   - {run: apply -f earlier.yaml --yes, says: [the outside copy on backup goes on]}
   - {on: [n1, n2, n3], until: "grep 'isFromSpec.:false' /var/lib/pvecm-agent/outside-copy.json"}
   - run: copy disable

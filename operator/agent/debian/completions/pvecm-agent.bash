@@ -64,8 +64,14 @@ _pvecm__agent() {
             pvecm__agent__subcmd__copy,help)
                 cmd="pvecm__agent__subcmd__copy__subcmd__help"
                 ;;
+            pvecm__agent__subcmd__copy,rehearse)
+                cmd="pvecm__agent__subcmd__copy__subcmd__rehearse"
+                ;;
             pvecm__agent__subcmd__copy,release-guests)
                 cmd="pvecm__agent__subcmd__copy__subcmd__release__subcmd__guests"
+                ;;
+            pvecm__agent__subcmd__copy,report-held)
+                cmd="pvecm__agent__subcmd__copy__subcmd__report__subcmd__held"
                 ;;
             pvecm__agent__subcmd__copy,restore)
                 cmd="pvecm__agent__subcmd__copy__subcmd__restore"
@@ -88,8 +94,14 @@ _pvecm__agent() {
             pvecm__agent__subcmd__copy__subcmd__help,help)
                 cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__help"
                 ;;
+            pvecm__agent__subcmd__copy__subcmd__help,rehearse)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__rehearse"
+                ;;
             pvecm__agent__subcmd__copy__subcmd__help,release-guests)
                 cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__release__subcmd__guests"
+                ;;
+            pvecm__agent__subcmd__copy__subcmd__help,report-held)
+                cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__report__subcmd__held"
                 ;;
             pvecm__agent__subcmd__copy__subcmd__help,restore)
                 cmd="pvecm__agent__subcmd__copy__subcmd__help__subcmd__restore"
@@ -190,8 +202,14 @@ _pvecm__agent() {
             pvecm__agent__subcmd__help__subcmd__copy,enable)
                 cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__enable"
                 ;;
+            pvecm__agent__subcmd__help__subcmd__copy,rehearse)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__rehearse"
+                ;;
             pvecm__agent__subcmd__help__subcmd__copy,release-guests)
                 cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__release__subcmd__guests"
+                ;;
+            pvecm__agent__subcmd__help__subcmd__copy,report-held)
+                cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__report__subcmd__held"
                 ;;
             pvecm__agent__subcmd__help__subcmd__copy,restore)
                 cmd="pvecm__agent__subcmd__help__subcmd__copy__subcmd__restore"
@@ -325,7 +343,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__copy)
-            opts="-h --json --help enable disable write verify restore release-guests start-released help"
+            opts="-h --json --help enable disable write verify restore release-guests start-released report-held rehearse help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -375,7 +393,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__copy__subcmd__help)
-            opts="enable disable write verify restore release-guests start-released help"
+            opts="enable disable write verify restore release-guests start-released report-held rehearse help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -430,7 +448,35 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__rehearse)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__agent__subcmd__copy__subcmd__help__subcmd__release__subcmd__guests)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__help__subcmd__report__subcmd__held)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
@@ -500,6 +546,20 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__agent__subcmd__copy__subcmd__rehearse)
+            opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__agent__subcmd__copy__subcmd__release__subcmd__guests)
             opts="-y -h --anyway --dry-run --yes --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
@@ -511,6 +571,20 @@ _pvecm__agent() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__copy__subcmd__report__subcmd__held)
+            opts="-h --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
                 *)
                     COMPREPLY=()
                     ;;
@@ -807,7 +881,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__files__subcmd__restore)
-            opts="-y -h --at --version --lost --delete --whole-file --as-id --yes --json --help"
+            opts="-y -h --at --version --lost --entry --delete --whole-file --as-id --yes --json --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -818,6 +892,10 @@ _pvecm__agent() {
                     return 0
                     ;;
                 --version)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --entry)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -901,7 +979,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__help__subcmd__copy)
-            opts="enable disable write verify restore release-guests start-released"
+            opts="enable disable write verify restore release-guests start-released report-held rehearse"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -942,7 +1020,35 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__agent__subcmd__help__subcmd__copy__subcmd__rehearse)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__agent__subcmd__help__subcmd__copy__subcmd__release__subcmd__guests)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__help__subcmd__copy__subcmd__report__subcmd__held)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 4 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )

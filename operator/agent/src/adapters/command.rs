@@ -32,8 +32,17 @@ pub(super) fn run(command: Command) -> Result<(), CommandError> {
 }
 
 /// Runs a command to completion with this timeout. The error contains the cause from its stderr.
-pub fn run_within(mut command: Command, timeout: Duration) -> Result<(), CommandError> {
-    command.stdin(Stdio::null()).stdout(Stdio::null());
+pub fn run_within(command: Command, timeout: Duration) -> Result<(), CommandError> {
+    run_with_input(command, Stdio::null(), timeout)
+}
+
+/// Like [`run_within`], with this standard input.
+pub fn run_with_input(
+    mut command: Command,
+    input: Stdio,
+    timeout: Duration,
+) -> Result<(), CommandError> {
+    command.stdin(input).stdout(Stdio::null());
     finish(command, timeout).map(drop)
 }
 

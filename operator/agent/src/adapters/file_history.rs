@@ -1,13 +1,14 @@
 //! Gives the history its source in config.db, and opens it in the agent's state directory.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 
 use pvecm_core::health::host::DiskSpace;
 use rusqlite::{Connection, OpenFlags};
 
+use super::atomic_file::UNFINISHED;
 use super::database::{DATABASE, generation_with_log, generation_without_log, log_of, snapshot};
 use super::inspector::disk_space;
 use super::lock_directory::{create_if_missing, take, with_path};
@@ -28,6 +29,15 @@ pub(super) struct RealFileHistory {
 impl RealFileHistory {
     pub fn new(pmxcfs: RealPmxcfs) -> Self {
         Self { pmxcfs, database: DATABASE.into(), directory: STATE_FOLDER.into() }
+    }
+
+    /// Only root can read the file. It has its header before it gets its name, so an empty one is damaged.
+    fn create_history(&self) -> Result<(), Box<dyn std::error::Error>> {
+        let file = tempfile::Builder::new().prefix(UNFINISHED).tempfile_in(&self.directory)?;
+        Connection::open(file.path())?.execute_batch("PRAGMA auto_vacuum = FULL")?;
+        file.as_file().sync_all()?;
+        file.persist_noclobber(self.directory.join(HISTORY))?;
+        Ok(())
     }
 }
 
@@ -59,9 +69,9 @@ impl FileHistory for RealFileHistory {
 
     fn open_history(&self) -> rusqlite::Result<Connection> {
         let path = self.directory.join(HISTORY);
-        // SQLite would let everybody read a new file. If this fails, its own attempt gives the reason.
+        // If this fails, SQLite's own attempt gives the reason.
         if !path.exists() {
-            let _ = File::options().append(true).create(true).mode(0o600).open(&path);
+            let _ = self.create_history();
         }
         Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_WRITE)
     }
@@ -96,6 +106,7 @@ impl FileHistory for RealFileHistory {
 
 #[cfg(test)]
 mod tests {
+    use std::fs::File;
     use std::time::UNIX_EPOCH;
 
     use pvecm_core::pve::history::lineage::Stamp;
@@ -207,10 +218,8 @@ mod tests {
     fn the_history_is_private_and_an_unmounted_etc_pve_is_not_written() {
         let (directory, _writer, real) = running();
         real.open_history().unwrap();
-        assert_eq!(
-            fs::metadata(directory.path().join("history.db")).unwrap().mode() & 0o777,
-            0o600
-        );
+        let file = fs::metadata(directory.path().join("history.db")).unwrap();
+        assert_eq!((file.mode() & 0o777, file.len() > 0), (0o600, true));
         assert!(real.write_path("storage.cfg", &Content::File(Vec::new())).is_err());
     }
 }

@@ -58,7 +58,7 @@ pub use atomic_file::{FileStore, PublicFile, remove_unfinished, replace_file};
 pub(crate) use atomic_file::{UNFINISHED, read_optional};
 pub use boot_query::QUESTION;
 pub use certificates::NodeCertificates;
-pub use command::run_within;
+pub use command::{run_with_input, run_within};
 pub use corosync::{RealCorosync, watch};
 pub use disk::RealDisk;
 pub use ha::HaManager;

@@ -107,6 +107,7 @@ impl ApiCache {
     /// administrator has not agreed to any repair there.
     pub fn pause(&self, ledger: &Ledger) -> Pause {
         match self.host() {
+            _ if ledger.is_incomplete => Pause::Paused,
             Some(host) if host.spec.paused => Pause::Paused,
             Some(host) if decode::check(host).is_err() => Pause::Unreadable,
             Some(_) => Pause::Active,
@@ -122,6 +123,18 @@ impl ApiCache {
             Some(paused) => ledger_file.change(|ledger| ledger.paused = paused),
             None => Ok(()),
         }
+    }
+
+    /// Lets a ledger that replaces a damaged one count, once no change is running. It then refuses all
+    /// changes that have ended, so none runs twice.
+    pub fn complete_ledger(&self, ledger_file: &mut LedgerFile) -> Result<(), LedgerError> {
+        let is_idle = self.host.is_some() && self.knows_changes && !self.has_running_change();
+        if !ledger_file.ledger().is_incomplete || self.has_server && !is_idle {
+            return Ok(());
+        }
+        tracing::info!("ledger.json is complete again");
+        let highest = ChangeNumber(self.last_ended_change().unsigned_abs());
+        ledger_file.change(|ledger| (ledger.is_incomplete, ledger.highest) = (false, highest))
     }
 
     /// The changes of the namespace. Empty until they have been received.

@@ -259,7 +259,7 @@ fn new_agent(bootstrap: Option<&Bootstrap>) -> anyhow::Result<Agent> {
     let state = |name: &str| FileStore(Path::new(STATE_FOLDER).join(name));
     let host = Host::real()?;
     let key = SealingKey::open(&state("sealing.key"))?;
-    let ledger_file = LedgerFile::open(Arc::new(state("ledger.json")))?;
+    let ledger_file = LedgerFile::open_or_replace(Arc::new(state("ledger.json")))?;
     let mut identity = identity(&host, key.public());
     let Some(bootstrap) = bootstrap else {
         tracing::info!("not enrolled; keeping the history of /etc/pve and sending notifications");

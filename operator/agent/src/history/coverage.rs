@@ -1,10 +1,19 @@
 //! The times for which a history has every version, and those in which it saw no write.
 
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use pvecm_core::pve::history::Shortened;
 use serde::{Deserialize, Serialize};
 
 use super::store::{Gap, State};
 use crate::host::small_file::{self, Stored};
 use crate::ports::{Host, Note};
+
+/// A time in the host's time zone, as `files restore --at` reads it.
+pub(crate) fn local_time(secs: i64) -> String {
+    let time = Timestamp::from_second(secs).unwrap_or_default();
+    time.to_zoned(TimeZone::system()).strftime("%F %T").to_string()
+}
 
 /// The agent looks every two seconds. After this time without a look, it was stopped or cut off.
 const LONGEST_PAUSE_SECS: u64 = 10;
@@ -35,6 +44,13 @@ impl Coverage {
 impl State {
     pub fn coverage(&self) -> Coverage {
         Coverage { since_secs: self.complete_since, gaps: self.gaps.clone() }
+    }
+
+    /// Why it lacks versions that are younger than its period.
+    pub fn shortened(&self) -> Option<Shortened> {
+        let full =
+            self.shortened.clone().map(|(files, shortest)| Shortened::Full { files, shortest });
+        self.emptied_secs.map(|secs| Shortened::Emptied(local_time(secs))).or(full)
     }
 
     /// Notes a gap before the next batch, unless the history has looked recently.

@@ -6,23 +6,16 @@
 
 use std::collections::BTreeSet;
 
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use pvecm_core::pve::history::loss::{Deletion, DeletionKind};
 use pvecm_core::pve::history::paths::{Item, configured_guest, is_below, is_missed_when_lost};
 use rusqlite::params;
 
+use super::coverage::local_time;
 use super::losses::by_item;
 use super::store::{Cause, Kind, State, Store, Version};
 
 /// `rm -r` removes a directory at most this long after its first file.
 const LONGEST_DELETION_SECS: i64 = 10;
-
-/// A time in the host's time zone, as `files restore --at` reads it.
-pub(crate) fn local_time(secs: i64) -> String {
-    let time = Timestamp::from_second(secs).unwrap_or_default();
-    time.to_zoned(TimeZone::system()).strftime("%F %T").to_string()
-}
 
 /// The nodes whose guests are missed.
 #[derive(Debug)]
@@ -111,7 +104,8 @@ impl Store {
         let mut files = self.deleted_files(&Vec::from_iter(&deleted))?;
         // A merge in the same batch has reported its own lost writes.
         let reported = self.select("id IN (SELECT version FROM loss)", [])?;
-        files.retain(|(old, _)| old.stamp.version > survived && !reported.contains(old));
+        let reported: BTreeSet<i64> = reported.iter().map(|version| version.id).collect();
+        files.retain(|(old, _)| old.stamp.version > survived && !reported.contains(&old.id));
         let guests = guests_in(&files);
         files.retain(|(old, _)| Item::of(&old.path).guest().is_some_and(|id| guests.contains(&id)));
         match deleted.first().filter(|_| !guests.is_empty()) {

@@ -26,6 +26,7 @@ pub(crate) fn erase_cluster(host: &Host) -> Result<(), HistoryError> {
         }
     }
     store.0.execute("DELETE FROM loss WHERE version NOT IN (SELECT id FROM version)", [])?;
+    store.0.execute("DELETE FROM shortened WHERE path NOT IN (SELECT path FROM version)", [])?;
     // Another serial makes the running recorder read the store again.
     let serial = store.state()?.serial + 1;
     let complete_since = host.clock.time().as_second();

@@ -21,8 +21,10 @@ pub enum HistoryError {
         "the file system of /var/lib/pvecm-agent has less than {0} MiB free; free some space there"
     )]
     DiskNearlyFull(u64),
-    /// The present files and the lost writes alone exceed the bound.
-    #[error("the present files need more than {0} MiB; raise `spec.fileHistory.maxSizeMiB`")]
+    /// The versions that have to stay exceed the bound.
+    #[error(
+        "the present files and the last ones of missing guests need more than {0} MiB; raise `spec.fileHistory.maxSizeMiB`"
+    )]
     TooLarge(u64),
     /// The store cannot be read or written.
     #[error(

@@ -9,7 +9,7 @@ use pvecm_core::pve::history::guest::{Adjustment, Change};
 use pvecm_core::pve::history::paths::node_of;
 
 use super::error::HistoryError;
-use super::guests::GuestIndex;
+use super::guests::{Depth, GuestIndex};
 use super::recorder::Recorder;
 use super::restoration::Restoration;
 use super::store::{Cause, Store};
@@ -62,7 +62,7 @@ pub(super) fn hot_plug(
     // The exit code does not say what was hot-plugged.
     Recorder::record_now(host, Cause::Write)?;
     let store = Store::open(host)?;
-    let index = GuestIndex::new(&store)?;
+    let index = GuestIndex::new(&store, Depth::Recent)?;
     let mut outcomes = Vec::new();
     for (command, error, changes) in attempts {
         let timeline = index.timeline(command.guest)?;

@@ -10,9 +10,11 @@ use pvecm_core::pve::history::loss::{
 };
 use pvecm_core::pve::history::paths::{Item, configured_guest, is_missed_when_lost};
 use rusqlite::params;
+use rusqlite::types::Value;
 
-use super::guests::GuestIndex;
+use super::guests::{Depth, GuestIndex};
 use super::restoration::Request;
+use super::schema::{GUEST_ID, MAY_BE_GUEST};
 use super::store::{Cause, Kind, State, Store, Version};
 use crate::ports::Content;
 
@@ -160,8 +162,8 @@ impl Store {
         }
         // The guest may have been on another node then.
         let (paths, pattern) = match guest {
-            Some(id) => ("path GLOB ?", format!("nodes/*/{id}.conf")),
-            None => ("path = ?", lost.path.clone()),
+            Some(id) => (format!("{MAY_BE_GUEST} AND {GUEST_ID} = ?"), Value::from(id)),
+            None => ("path = ?".to_owned(), lost.path.clone().into()),
         };
         let earlier = format!("{paths} AND id < ? AND number <= ? ORDER BY id DESC LIMIT 1");
         Ok(self.select(&earlier, params![pattern, lost.id, fork.cast_signed()])?.pop())
@@ -199,7 +201,7 @@ impl Store {
         if by_id.is_empty() {
             return Ok(Vec::new());
         }
-        let index = GuestIndex::new(self)?;
+        let index = GuestIndex::new(self, Depth::Recent)?;
         let mut losses = Vec::new();
         for (id, versions) in by_id {
             losses.extend(self.judge(id, &versions, &index)?);
@@ -248,7 +250,9 @@ impl Store {
         }
         let mut guest = None;
         if let Some(id) = item.guest() {
-            let timeline = index.timeline(id)?;
+            let sides = versions.iter().flat_map(|(lost, base)| [Some(lost), base.as_ref()]);
+            let needed: Vec<i64> = sides.flatten().map(|version| version.id).collect();
+            let timeline = index.timeline_with(id, &needed)?;
             let bases = configurations.iter().filter_map(|(_, base)| base.as_ref());
             guest = Some(match configurations.iter().map(|(version, _)| version.id).max() {
                 Some(version) => LostGuest::of(&timeline, bases.map(|it| it.id).max(), version),

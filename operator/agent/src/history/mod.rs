@@ -11,12 +11,14 @@ mod error;
 pub(crate) mod guests;
 pub(crate) mod hot_plug;
 mod losses;
+mod pruning;
 mod recent;
 #[cfg(test)]
 mod recent_tests;
 pub(crate) mod recorder;
 pub(crate) mod restoration;
 pub(crate) mod restore;
+mod schema;
 pub(crate) mod settings;
 pub(crate) mod store;
 pub(crate) mod surroundings;
@@ -25,6 +27,6 @@ pub(crate) mod survey;
 pub(crate) mod tests;
 mod transaction;
 
-pub(crate) use deletions::local_time;
+pub(crate) use coverage::local_time;
 pub use error::HistoryError;
 pub(crate) use losses::Loss;

@@ -8,7 +8,7 @@ use pvecm_core::pve::history::paths::configured_guest;
 use pvecm_crds::host::GuestChange;
 
 use super::error::HistoryError;
-use super::guests::GuestIndex;
+use super::guests::{Depth, GuestIndex};
 use super::restoration::{Edit, Request};
 use super::store::{Cause, Kind, State, Store, Version};
 use crate::ports::{Content, Host};
@@ -41,10 +41,15 @@ impl RecentChanges {
         if self.unread.is_empty() {
             return Ok(());
         }
-        let index = GuestIndex::new(&store)?;
+        let index = GuestIndex::new(&store, Depth::Recent)?;
         let hostname = host.machine.hostname();
         for _ in 0..GUESTS_PER_POLL {
             let Some(unread) = self.unread.last_entry() else { break };
+            let is_full = self.events.len() == GuestChange::MOST;
+            if is_full && self.events.iter().all(|event| event.version > *unread.key()) {
+                self.unread.clear();
+                break;
+            }
             let found = index.seen_events(*unread.get(), &hostname, state)?;
             let guest = unread.remove();
             self.events.retain(|event| event.guest != guest);
@@ -65,11 +70,11 @@ impl RecentChanges {
             self.unread.extend(self.events.iter().map(|event| (event.version, event.guest)));
         }
         let written = "id > ? AND replaced IS NULL ORDER BY id";
-        for version in store.select(written, [self.newest_version])? {
+        store.visit(written, [self.newest_version], |version| {
             let guest = configured_guest(&version.path).filter(|_| version.cause != Cause::First);
             self.unread.extend(guest.map(|guest| (version.id, guest)));
             self.newest_version = version.id;
-        }
+        })?;
         (self.serial, self.complete_since) = (state.serial, state.complete_since);
         Ok(())
     }
@@ -79,7 +84,14 @@ impl GuestIndex<'_> {
     /// The beginning of the history and the new database of a join are no changes of a guest. Those
     /// before a join are not the cluster's.
     fn seen_events(&self, guest: u32, host: &str, state: &State) -> rusqlite::Result<Vec<Event>> {
-        let mut copied = self.versions(guest)?;
+        let window = self.window(guest, &[])?;
+        let timeline = self.timeline_in(guest, &window)?;
+        let shortened = self.store.shortened_until(&window.versions)?;
+        let mut complete_since = state.complete_since.max(shortened.unwrap_or(0));
+        if !window.after_omission.is_empty() {
+            complete_since = timeline.settled().next().map_or(0, |first| first.time_secs);
+        }
+        let mut copied = window.versions;
         copied.retain(|it| {
             it.cause == Cause::First
                 || it.batch == state.replaced_batch
@@ -87,10 +99,10 @@ impl GuestIndex<'_> {
         });
         let is_seen = |event: &Event| {
             let may_be_older =
-                event.kind == GuestChangeKind::Created && event.time_secs <= state.complete_since;
+                event.kind == GuestChangeKind::Created && event.time_secs <= complete_since;
             !may_be_older && copied.iter().all(|version| version.id != event.version)
         };
-        Ok(events(&self.timeline(guest)?, host).filter(is_seen).take(GuestChange::MOST).collect())
+        Ok(events(&timeline, host).filter(is_seen).take(GuestChange::MOST).collect())
     }
 
     /// What the offer with this ID restores, if this host still makes it.

@@ -96,6 +96,7 @@ impl Recorder {
         HistoryReport {
             lost: known.lost.iter().map(|loss| loss.write.clone()).collect(),
             failure,
+            shortened: known.state.shortened(),
             database,
         }
     }
@@ -122,7 +123,9 @@ impl Recorder {
         let obstacle = checked.and_then(|()| read()).err();
         let failure = losses.as_ref().err().or(obstacle.as_ref()).map(HistoryError::to_string);
         let lost = losses.into_iter().flatten().map(|loss| loss.write).collect();
-        HistoryReport { lost, failure, database: None }
+        let state = Store::open_existing(host).and_then(|store| store.ok()?.state().ok());
+        let shortened = state.and_then(|state| state.shortened());
+        HistoryReport { lost, failure, shortened, database: None }
     }
 
     /// The same for the causes of its lost writes.

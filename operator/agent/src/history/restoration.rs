@@ -1,5 +1,7 @@
 //! What a restore does to one guest or file. For a guest, the rule of the core decides that.
 
+use std::rc::Rc;
+
 use pvecm_core::pve::guest_config::GuestConfig;
 use pvecm_core::pve::history::guest::{
     Adjustment, Goal, Reason, Refusal, Timeline, Whereabouts, adjust, decide,
@@ -122,7 +124,7 @@ impl GuestIndex<'_> {
         whereabouts: &Whereabouts,
     ) -> rusqlite::Result<Result<Restoration, Refusal>> {
         let timeline = self.timeline_of(&request)?;
-        let place = match request.place(timeline.as_ref(), whereabouts) {
+        let place = match request.place(timeline.as_deref(), whereabouts) {
             Ok(place) => place,
             Err(refusal) => return Ok(Err(refusal)),
         };
@@ -148,7 +150,7 @@ impl GuestIndex<'_> {
                 *bytes = last.config.pass_identity_to(bytes);
             }
         }
-        let mut edits = self.edits(content, timeline.as_ref(), place.as_deref())?;
+        let mut edits = self.edits(content, timeline.as_deref(), place.as_deref())?;
         edits.extend(request.files.iter().cloned());
         Ok(Ok(Restoration { request, place, adjustment, edits }))
     }
@@ -162,13 +164,14 @@ impl GuestIndex<'_> {
             (None, _) => None,
         };
         let place = file.map(|file| file.path.as_str());
-        let mut edits = self.edits(request.configuration.clone(), timeline.as_ref(), place)?;
+        let mut edits = self.edits(request.configuration.clone(), timeline.as_deref(), place)?;
         edits.extend(request.files.iter().cloned());
         Ok(edits)
     }
 
-    fn timeline_of(&self, request: &Request) -> rusqlite::Result<Option<Timeline>> {
-        request.guest.as_ref().map(|(id, _)| self.timeline(*id)).transpose()
+    fn timeline_of(&self, request: &Request) -> rusqlite::Result<Option<Rc<Timeline>>> {
+        let Some((id, goal)) = &request.guest else { return Ok(None) };
+        self.timeline_with(*id, goal.version().as_slice()).map(Some)
     }
 
     /// The edits that give a guest this configuration.

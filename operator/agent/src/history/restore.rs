@@ -1,13 +1,14 @@
 //! Writes versions back into /etc/pve under Proxmox VE's locks, and settles lost writes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 
 use pvecm_core::pve::history::guest::{Offer, Refusal, Whereabouts};
 use pvecm_core::pve::history::loss::Conflict;
 use pvecm_core::pve::history::paths::{cluster_lock, configured_guest};
 
 use super::error::HistoryError;
-use super::guests::GuestIndex;
+use super::guests::{Depth, GuestIndex};
 use super::hot_plug::{Outcome, hot_plug};
 use super::losses::Loss;
 use super::recorder::Recorder;
@@ -17,16 +18,28 @@ use super::survey::Survey;
 use crate::ports::{ConfLock, Content, Host};
 
 /// Each lock of a guest is an open file, and a process may have 1,024.
-const AT_ONCE: usize = 200;
+const LOCKS_AT_ONCE: usize = 200;
+/// Each round reads all of /etc/pve twice. But its files are checked only at its beginning.
+const AT_ONCE: usize = 2_000;
 /// Proxmox VE waits as long for its own locks.
 const LOCK_TIMEOUT_MS: u64 = 10_000;
 
 /// What a restore has done.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Applied {
     /// The guests that the rule has refused under their locks.
     pub refusals: Vec<Refusal>,
+    /// The paths that /etc/pve has not accepted.
+    pub failures: BTreeMap<String, io::Error>,
     pub outcomes: Vec<Outcome>,
+}
+
+impl Applied {
+    pub fn has_written(&self, restoration: &Restoration) -> bool {
+        let is_refused = |id: u32| self.refusals.iter().any(|refusal| refusal.guest == id);
+        !restoration.guest().is_some_and(|(id, _)| is_refused(*id))
+            && !restoration.edits.iter().any(|edit| self.failures.contains_key(&edit.path))
+    }
 }
 
 /// Makes the edits, unless one of their files has changed. The state before and after is recorded, so
@@ -34,26 +47,42 @@ pub(crate) struct Applied {
 pub(crate) async fn apply(
     host: &Host,
     restorations: &[Restoration],
+    depth: Depth,
 ) -> Result<Applied, HistoryError> {
     if !host.pmxcfs.writable() {
         return Err(HistoryError::ReadOnly);
     }
-    let mut refusals: Vec<Refusal> = Vec::new();
-    for some in restorations.chunks(AT_ONCE) {
-        let edits = some.iter().flat_map(|it| &it.edits);
-        let replaced = edits.filter(|edit| edit.current != Content::Absent);
-        let mut configurations: BTreeSet<String> = replaced.map(|it| it.path.clone()).collect();
-        configurations.retain(|path| configured_guest(path).is_some());
+    let mut applied = Applied::default();
+    let mut remaining = restorations;
+    while !remaining.is_empty() {
+        let (some, rest) = remaining.split_at(length_of_round(remaining));
+        let configurations = some.iter().flat_map(replaced_configurations).cloned().collect();
         let cluster_locks = lock_files(host, some)?;
         let has_guests = some.iter().any(|it| it.guest().is_some());
         let survey = if has_guests { Some(Survey::take(host, configurations).await) } else { None };
-        refusals.extend(write(host, some, survey.as_ref(), &cluster_locks)?);
+        write(host, some, depth, survey.as_ref(), &cluster_locks, &mut applied)?;
+        remaining = rest;
     }
-    let is_refused = |id: u32| refusals.iter().any(|refusal| refusal.guest == id);
-    let written =
-        restorations.iter().filter(|it| !it.guest().is_some_and(|(id, _)| is_refused(*id)));
-    let outcomes = hot_plug(host, &written.collect::<Vec<_>>())?;
-    Ok(Applied { refusals, outcomes })
+    let written: Vec<_> = restorations.iter().filter(|it| applied.has_written(it)).collect();
+    applied.outcomes = hot_plug(host, &written)?;
+    Ok(applied)
+}
+
+/// The paths whose guests have to be locked.
+fn replaced_configurations(restoration: &Restoration) -> impl Iterator<Item = &String> {
+    let replaced = restoration.edits.iter().filter(|edit| edit.current != Content::Absent);
+    replaced.map(|edit| &edit.path).filter(|path| configured_guest(path).is_some())
+}
+
+fn length_of_round(restorations: &[Restoration]) -> usize {
+    let mut locks = 0;
+    let has_room = |restoration: &&Restoration| {
+        let has_room = locks < LOCKS_AT_ONCE;
+        locks += replaced_configurations(restoration).count();
+        locks += restoration.edits.iter().filter_map(|edit| cluster_lock(&edit.path)).count();
+        has_room
+    };
+    restorations.iter().take(AT_ONCE).take_while(has_room).count()
 }
 
 /// Takes the locks in the order of their names, so that two restores cannot wait for each other.
@@ -67,15 +96,20 @@ fn lock_files(
     names.iter().map(lock).collect::<Result<_, _>>().map_err(HistoryError::Lock)
 }
 
+/// A file that /etc/pve refuses does not hold up the others.
 fn write(
     host: &Host,
     restorations: &[Restoration],
+    depth: Depth,
     survey: Option<&Survey>,
     cluster_locks: &[Box<dyn ConfLock>],
-) -> Result<Vec<Refusal>, HistoryError> {
+    applied: &mut Applied,
+) -> Result<(), HistoryError> {
     Recorder::record_now(host, Cause::Write)?;
     let whereabouts = survey.map(|it| it.whereabouts.clone()).unwrap_or_default();
-    let (allowed, refusals) = check_again(&Store::open(host)?, restorations, &whereabouts)?;
+    let (allowed, refusals) =
+        check_again(&GuestIndex::new(&Store::open(host)?, depth)?, restorations, &whereabouts)?;
+    applied.refusals.extend(refusals);
     if !cluster_locks.iter().all(|lock| lock.is_own()) {
         return Err(HistoryError::LockLost);
     }
@@ -83,20 +117,27 @@ fn write(
         if !survey.is_none_or(Survey::is_current) {
             return Err(HistoryError::LockLost);
         }
-        let write = |edit: &Edit| host.history.write_path(&edit.path, &edit.wanted);
-        restoration.edits.iter().try_for_each(write).map_err(HistoryError::Write)
+        for edit in &restoration.edits {
+            let Err(error) = host.history.write_path(&edit.path, &edit.wanted) else { continue };
+            if !host.pmxcfs.writable() {
+                return Err(HistoryError::Write(error));
+            }
+            applied.failures.insert(edit.path.clone(), error);
+            break;
+        }
+        Ok(())
     });
     let recorded = Recorder::record_now(host, Cause::Restore);
-    written.and(recorded).map(|()| refusals)
+    written.and(recorded)
 }
 
 /// Sorts out what the rule refuses now. Fails if anything else differs from what was shown.
 fn check_again<'a>(
-    store: &Store,
+    index: &GuestIndex<'_>,
     restorations: &'a [Restoration],
     whereabouts: &Whereabouts,
 ) -> Result<(Vec<&'a Restoration>, Vec<Refusal>), HistoryError> {
-    let index = GuestIndex::new(store)?;
+    let store = index.store;
     let mut allowed = Vec::new();
     let mut refusals = Vec::new();
     for restoration in restorations {
@@ -156,7 +197,7 @@ pub(crate) async fn restore_guests(
     if !requests.is_empty() || !offers.is_empty() {
         let survey = Survey::take(host, BTreeSet::new()).await;
         let store = Store::open(host)?;
-        let index = GuestIndex::new(&store)?;
+        let index = GuestIndex::new(&store, Depth::Recent)?;
         for (guest, id) in offers {
             requests.push(index.offered(guest, id, &host.machine.hostname())?);
         }
@@ -167,8 +208,11 @@ pub(crate) async fn restore_guests(
             }
         }
     }
-    let applied = apply(host, &restorations).await?;
+    let applied = apply(host, &restorations, Depth::Recent).await?;
     applied.outcomes.iter().for_each(Outcome::log_failure);
+    if let Some(error) = applied.failures.into_values().next() {
+        return Err(HistoryError::Write(error));
+    }
     refusals.extend(applied.refusals);
     refusals.into_iter().next().map_or(Ok(()), |refusal| Err(refusal.into()))
 }

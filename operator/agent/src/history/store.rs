@@ -1,43 +1,19 @@
-//! The versions of the files, in an `SQLite` database. Its format is `user_version`, and every later
-//! release has to read it.
+//! The versions of the files, in an `SQLite` database with the [`schema`](super::schema).
 
 use std::collections::{BTreeMap, VecDeque};
-use std::time::Duration;
 
 use pvecm_core::pve::history::lineage::{Lineage, Listing, Merge, Stamp};
 use pvecm_core::pve::history::loss::{Deletion, Writing};
+use pvecm_core::pve::history::paths::configured_guest;
 use rusqlite::types::Type;
 use rusqlite::{Connection, OptionalExtension as _, Params, Row, params};
 use serde::{Deserialize, Serialize};
 
 use super::error::HistoryError;
-use super::settings::Bounds;
+use super::schema::{self, GUEST_ID, MAY_BE_GUEST};
 use crate::ports::{Content, Host};
 
-const FORMAT: u32 = 1;
-/// A version is current until it is `replaced`. One that a merge has replaced is `kept` for longest.
-/// A `loss` names a version that a merge has undone, and the last one that both sides had.
-const SCHEMA: &str = "
-    PRAGMA auto_vacuum = FULL;
-    BEGIN IMMEDIATE;
-    CREATE TABLE IF NOT EXISTS version (
-        id INTEGER PRIMARY KEY AUTOINCREMENT, path TEXT NOT NULL, batch INTEGER NOT NULL,
-        cause TEXT NOT NULL, kind TEXT NOT NULL, time INTEGER NOT NULL, node TEXT,
-        number INTEGER NOT NULL, writer INTEGER NOT NULL, mtime INTEGER NOT NULL,
-        replaced INTEGER, kept INTEGER NOT NULL DEFAULT 0, data BLOB);
-    CREATE INDEX IF NOT EXISTS by_path ON version (path, id);
-    CREATE INDEX IF NOT EXISTS by_batch ON version (batch);
-    CREATE INDEX IF NOT EXISTS by_age ON version (kept, replaced) WHERE replaced IS NOT NULL;
-    CREATE TABLE IF NOT EXISTS loss (
-        version INTEGER PRIMARY KEY, name TEXT NOT NULL, base INTEGER);
-    CREATE TABLE IF NOT EXISTS state (id INTEGER PRIMARY KEY CHECK (id = 1), json TEXT NOT NULL);
-    PRAGMA user_version = 1;
-    COMMIT";
 const COLUMNS: &str = "id, path, batch, cause, kind, time, node, number, writer, mtime";
-const NOT_LOST: &str =
-    "id NOT IN (SELECT version FROM loss UNION SELECT base FROM loss WHERE base NOT NULL)";
-/// The agent, its boot check and the commands may all write.
-const BUSY: Duration = Duration::from_secs(20);
 
 /// What the history needs besides the versions.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -66,7 +42,34 @@ pub(crate) struct State {
     pub joined_batch: i64,
     /// The deletion whose files are among the lost writes.
     pub deletion: Option<Deletion>,
+    /// The number of files that have lost versions to the bound on the size, and the one that has lost
+    /// the newest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shortened: Option<(u64, String)>,
+    /// When the store's file was found empty.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub emptied_secs: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unfinished_restore: Option<UnfinishedRestore>,
 }
+
+/// A command that has begun to take back the last change of a directory. Its own writes are the last
+/// change now, so a repetition needs this record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct UnfinishedRestore {
+    pub target: String,
+    pub time_secs: i64,
+    /// The first version of the change that it takes back.
+    pub first_version: i64,
+    /// The newest version when it began.
+    pub newest_version: i64,
+}
+
+/// The disk has returned other bytes than were stored.
+#[derive(Debug, thiserror::Error)]
+#[error("version {} of /etc/pve/{} does not match its checksum", .0.id, .0.path)]
+struct Damaged(Version);
 
 /// A time in which files have changed unseen. The history has only the result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,6 +136,8 @@ pub(crate) struct Version {
     pub stamp: Stamp,
     /// The time of its successor, which may have expired.
     pub replaced_secs: Option<i64>,
+    /// The length of a file.
+    pub bytes: u32,
 }
 
 impl Version {
@@ -156,6 +161,7 @@ impl Version {
                 mtime: row.get(9)?,
             },
             replaced_secs: row.get(10)?,
+            bytes: row.get(11)?,
         })
     }
 }
@@ -177,18 +183,14 @@ pub(crate) struct Store(pub(super) Connection);
 
 impl Store {
     pub fn open(host: &Host) -> Result<Self, HistoryError> {
-        let connection = host.history.open_history()?;
-        connection.busy_timeout(BUSY)?;
-        connection.execute_batch(
-            "PRAGMA synchronous = FULL; PRAGMA secure_delete = ON; PRAGMA cache_size = -512;
-             PRAGMA temp_store = MEMORY",
-        )?;
-        match connection.query_row("PRAGMA user_version", [], |row| row.get(0))? {
-            0 => connection.execute_batch(SCHEMA)?,
-            FORMAT => {}
-            newer => return Err(HistoryError::NewerFormat(newer)),
+        let has_existed = host.history.has_history();
+        let store = Self(host.history.open_history()?);
+        let is_new = schema::prepare(&store.0)?;
+        if is_new && has_existed {
+            let emptied_secs = Some(host.clock.time().as_second());
+            store.edit_state(|state| state.emptied_secs = emptied_secs)?;
         }
-        Ok(Self(connection))
+        Ok(store)
     }
 
     /// `None` if nothing was ever recorded.
@@ -208,6 +210,16 @@ impl Store {
         self.0.execute_batch("COMMIT")
     }
 
+    /// Changes the state outside an observation.
+    pub fn edit_state(&self, edit: impl FnOnce(&mut State)) -> rusqlite::Result<()> {
+        self.begin()?;
+        let mut state = self.state()?;
+        edit(&mut state);
+        // Another serial makes the running recorder read the store again. 0 means that nothing is recorded.
+        state.serial += i64::from(state.serial > 0);
+        self.commit(&state)
+    }
+
     pub fn state(&self) -> rusqlite::Result<State> {
         let json: Option<String> =
             self.0.query_row("SELECT json FROM state", [], |row| row.get(0)).optional()?;
@@ -217,9 +229,10 @@ impl Store {
 
     /// The database as it was last recorded.
     pub(super) fn listing(&self, state: &State) -> rusqlite::Result<Listing> {
-        let current = self.select("replaced IS NULL AND kind != 'deleted'", [])?;
         let mut rows = state.unrecorded.clone();
-        rows.extend(current.into_iter().map(|version| (version.path, version.stamp)));
+        self.visit("replaced IS NULL AND kind != 'deleted'", [], |version| {
+            rows.insert(version.path, version.stamp);
+        })?;
         Ok(Listing { file: state.file.clone(), tip: state.tip, rows })
     }
 
@@ -229,10 +242,53 @@ impl Store {
         condition: &str,
         values: impl Params,
     ) -> rusqlite::Result<Vec<Version>> {
+        let mut versions = Vec::new();
+        self.visit(condition, values, |version| versions.push(version))?;
+        Ok(versions)
+    }
+
+    /// The same, one at a time.
+    pub(super) fn visit(
+        &self,
+        condition: &str,
+        values: impl Params,
+        mut visit: impl FnMut(Version),
+    ) -> rusqlite::Result<()> {
         let mut query = self.0.prepare_cached(&format!(
-            "SELECT {COLUMNS}, replaced FROM version WHERE {condition}"
+            "SELECT {COLUMNS}, replaced, coalesce(length(data), 0) FROM version WHERE {condition}"
         ))?;
-        query.query_map(values, Version::from_row)?.collect()
+        query.query_map(values, Version::from_row)?.try_for_each(|row| row.map(&mut visit))
+    }
+
+    /// The newest versions of an ID's configuration on all nodes up to a batch, the newest first.
+    pub(super) fn of_guest(
+        &self,
+        id: u32,
+        batch: i64,
+        most: i64,
+    ) -> rusqlite::Result<Vec<Version>> {
+        let condition =
+            format!("{MAY_BE_GUEST} AND {GUEST_ID} = ? AND +batch <= ? ORDER BY id DESC LIMIT ?");
+        let mut versions = self.select(&condition, params![id, batch, most])?;
+        versions.retain(|version| configured_guest(&version.path) == Some(id));
+        Ok(versions)
+    }
+
+    /// The versions of a file, or of a directory and all that is in it, the oldest first.
+    pub fn below(&self, path: &str) -> rusqlite::Result<Vec<Version>> {
+        // The digit follows the slash in ASCII.
+        let mut versions = match path {
+            "" => self.select("true", [])?,
+            _ => self.select("path = ?1 OR path > ?1 || '/' AND path < ?1 || '0'", [path])?,
+        };
+        versions.sort_by_key(|version| version.id);
+        Ok(versions)
+    }
+
+    /// Whether a merge or a deletion has lost this version, and that is not settled.
+    pub fn is_lost(&self, version: &Version) -> rusqlite::Result<bool> {
+        let mut query = self.0.prepare_cached("SELECT 1 FROM loss WHERE version = ?")?;
+        Ok(version.is_witnessed() && query.exists([version.id])?)
     }
 
     /// The versions that came with the cluster's database when the host last joined.
@@ -267,12 +323,23 @@ impl Store {
 
     /// What a version holds. Without a version, the path does not exist.
     pub fn content(&self, version: Option<&Version>) -> rusqlite::Result<Content> {
-        match version.map(|version| (version.kind, version.id)) {
-            None | Some((Kind::Deleted, _)) => Ok(Content::Absent),
-            Some((Kind::Directory, _)) => Ok(Content::Directory),
-            Some((Kind::File, id)) => {
-                let mut query = self.0.prepare_cached("SELECT data FROM version WHERE id = ?")?;
-                query.query_row([id], |row| row.get(0)).map(Content::File)
+        let Some(version) = version else { return Ok(Content::Absent) };
+        self.intact_content(version)?
+            .ok_or_else(|| rusqlite::Error::ToSqlConversionFailure(Damaged(version.clone()).into()))
+    }
+
+    /// `None` if the disk has altered it.
+    pub fn intact_content(&self, version: &Version) -> rusqlite::Result<Option<Content>> {
+        match version.kind {
+            Kind::Deleted => Ok(Some(Content::Absent)),
+            Kind::Directory => Ok(Some(Content::Directory)),
+            Kind::File => {
+                let mut query =
+                    self.0.prepare_cached("SELECT data, checksum FROM version WHERE id = ?")?;
+                let (bytes, stored): (Vec<u8>, Option<u32>) =
+                    query.query_row([version.id], |row| row.try_into())?;
+                let is_intact = stored.is_none_or(|stored| stored == schema::checksum(&bytes));
+                Ok(is_intact.then_some(Content::File(bytes)))
             }
         }
     }
@@ -283,7 +350,11 @@ impl Store {
         let number = stamp.version.cast_signed();
         let current = self.current(path)?;
         let id = current.as_ref().map(|version| version.id);
-        if self.content(current.as_ref())? == *content {
+        let stored = match &current {
+            Some(version) => self.intact_content(version)?,
+            None => Some(Content::Absent),
+        };
+        if stored.as_ref() == Some(content) {
             let renew = "UPDATE version SET number = ?, writer = ?, mtime = ? WHERE id = ?";
             return self
                 .0
@@ -305,7 +376,7 @@ impl Store {
         let cause = name_of(&CAUSES, cause);
         let kind = name_of(&KINDS, &kind);
         let insert = format!(
-            "INSERT INTO version ({COLUMNS}, data) VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+            "INSERT INTO version ({COLUMNS}, data, checksum) VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
         );
         let row = params![
             path,
@@ -317,7 +388,8 @@ impl Store {
             number,
             stamp.writer,
             stamp.mtime,
-            data
+            data,
+            data.map(|bytes| schema::checksum(bytes))
         ];
         self.0.prepare_cached(&insert)?.execute(row).map(drop)
     }
@@ -327,36 +399,5 @@ impl Store {
         let used = "SELECT (page_count - freelist_count) * page_size \
                     FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
         self.0.query_row(used, [], |row| row.get(0)).map(i64::cast_unsigned)
-    }
-
-    /// Deletes the versions that exceed the bounds, the oldest first. Current versions and lost writes stay.
-    /// Returns the time at which the newest deleted version was replaced.
-    pub(super) fn prune(&self, bounds: Bounds, now_secs: i64) -> Result<Option<i64>, HistoryError> {
-        const AT_ONCE: i64 = 32;
-        let cutoff = now_secs - bounds.max_age_secs;
-        let mut newest = self.delete("kept = 0 AND replaced < ?", cutoff)?;
-        // The state is written afterwards, and needs some room too.
-        while self.size()? > (bounds.max_size_mib << 20) / 20 * 19 {
-            let oldest =
-                self.delete("replaced IS NOT NULL ORDER BY kept, replaced LIMIT ?", AT_ONCE)?;
-            newest = newest.max(Some(oldest.ok_or(HistoryError::TooLarge(bounds.max_size_mib))?));
-        }
-        if newest.is_some() {
-            self.0.execute_batch(&format!(
-                "DELETE FROM version WHERE kind = 'deleted' AND {NOT_LOST} AND NOT EXISTS \
-                 (SELECT 1 FROM version older WHERE older.path = version.path AND older.id < version.id)"
-            ))?;
-        }
-        Ok(newest)
-    }
-
-    fn delete(&self, condition: &str, value: i64) -> rusqlite::Result<Option<i64>> {
-        let those = format!("SELECT id FROM version WHERE {NOT_LOST} AND {condition}");
-        let mut delete = self.0.prepare_cached(&format!(
-            "DELETE FROM version WHERE id IN ({those}) RETURNING replaced"
-        ))?;
-        let times: rusqlite::Result<Vec<i64>> =
-            delete.query_map([value], |row| row.get(0))?.collect();
-        Ok(times?.into_iter().max())
     }
 }

@@ -1,4 +1,5 @@
 mod joins;
+mod size;
 mod vanished_guests;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -162,7 +163,7 @@ impl Node {
         futures::executor::block_on(restore_guests(&self.fake.host(), restore, overwrite))
     }
 
-    fn store(&self) -> Store {
+    pub fn store(&self) -> Store {
         Store::open(&self.fake.host()).unwrap()
     }
 
@@ -170,7 +171,7 @@ impl Node {
         settings::write(&self.fake.host(), serde_json::from_str(settings).unwrap()).unwrap();
     }
 
-    fn path(&self) -> PathBuf {
+    pub fn path(&self) -> PathBuf {
         self.fake.world().history.directory.as_ref().unwrap().path().join("history.db")
     }
 
@@ -359,7 +360,7 @@ fn the_store_keeps_its_size_and_its_lost_writes() {
     let report = node.lose(|node| node.write(GUEST, "own"), &[]);
     for round in 0..100 {
         node.write("large", &format!("{round:50000}"));
-        assert_eq!(node.poll(), report);
+        assert_eq!(node.poll().lost, report.lost);
         assert!(node.bytes().len() <= 1 << 20);
     }
     assert!(node.store().versions("large").unwrap().len() > 1);

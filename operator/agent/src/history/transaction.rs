@@ -110,9 +110,9 @@ impl Known {
         transaction.add_losses_of_proven_merges()?;
         transaction.add_losses_of_deletion()?;
         let lost = transaction.drop_settled_losses()?;
-        let pruned_until = transaction.store.prune(bounds, now_secs)?;
-        if has_news || pruned_until.is_some() {
-            transaction.commit(pruned_until)?;
+        let has_pruned = transaction.store.prune(transaction.state, bounds, now_secs)?;
+        if has_news || has_pruned {
+            transaction.commit()?;
         }
         Ok(Some(lost))
     }
@@ -264,17 +264,16 @@ impl Transaction<'_> {
         Ok(lost)
     }
 
-    fn commit(self, pruned_until: Option<i64>) -> rusqlite::Result<()> {
+    fn commit(self) -> rusqlite::Result<()> {
         let Self { store, now_secs, previous, observed, state, .. } = self;
         let listing = observed.snapshot.map_or(previous, Snapshot::listing);
         let unrecorded = listing.rows.iter().filter(|(path, _)| !is_recorded(path));
         state.unrecorded = unrecorded.map(|(path, stamp)| (path.clone(), *stamp)).collect();
         state.file.clone_from(&listing.file);
         state.tip = listing.tip;
-        // The history has nothing from before its first transaction, or from before a pruned version.
-        let began = (state.serial == 0).then_some(now_secs);
-        let incomplete_until = pruned_until.max(began).unwrap_or(0);
-        state.complete_since = state.complete_since.max(incomplete_until);
+        if state.serial == 0 {
+            state.complete_since = state.complete_since.max(now_secs);
+        }
         state.serial += 1;
         store.commit(state)
     }

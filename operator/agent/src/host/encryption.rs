@@ -11,9 +11,6 @@ pub enum SealError {
     /// The key file could not be read or created.
     #[error("cannot read or write this host's sealing key")]
     Disk(#[source] std::io::Error),
-    /// The key file does not contain a key.
-    #[error("this host's sealing key is damaged: {0}")]
-    Key(&'static str),
     /// The receiver's key is invalid.
     #[error("the receiver's sealing key is not valid: {0}")]
     Recipient(&'static str),
@@ -35,11 +32,14 @@ impl std::fmt::Debug for SealingKey {
 }
 
 impl SealingKey {
-    /// Reads the key, or generates and stores one if there is none.
+    /// Reads the key, or generates and stores one if there is none. A damaged key opens nothing, so it is
+    /// replaced too.
     pub fn open(store: &dyn LedgerStore) -> Result<Self, SealError> {
         if let Some(bytes) = store.load().map_err(SealError::Disk)? {
-            let text = String::from_utf8_lossy(&bytes);
-            return text.trim().parse().map(Self).map_err(SealError::Key);
+            match String::from_utf8_lossy(&bytes).trim().parse() {
+                Ok(key) => return Ok(Self(key)),
+                Err(why) => tracing::warn!(why, "sealing.key is damaged, so it is replaced"),
+            }
         }
         let key = Identity::generate();
         store.save(key.to_string().expose_secret().as_bytes()).map_err(SealError::Disk)?;

@@ -125,7 +125,9 @@ pub fn inspect(host: &Host, state: &HostState) -> Reading {
 
 fn inspect_outside_copy(host: &Host, found: &mut Inspection) {
     found.copy_failure = settings::failure(host);
-    found.copy_weakness = settings::weakness(host);
+    let attempt = settings::present_attempt(host).unwrap_or_default();
+    found.copy_weakness = attempt.weakness;
+    found.rehearsal_failure = attempt.status.rehearsal_failure;
     found.sheets = host.inspector.recovery_sheets();
 }
 

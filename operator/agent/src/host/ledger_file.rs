@@ -12,10 +12,8 @@ pub enum LedgerError {
     /// The disk failed.
     #[error("cannot read or write the agent's state file (ledger.json)")]
     Disk(#[source] std::io::Error),
-    /// The file cannot be parsed. Continuing without it could repeat an old change.
-    #[error(
-        "the agent's state file (ledger.json) is damaged; the agent changes nothing on this host until it is restored"
-    )]
+    /// The file cannot be parsed.
+    #[error("the agent's state file (ledger.json) is damaged")]
     Damaged(#[source] serde_json::Error),
 }
 
@@ -38,6 +36,18 @@ impl LedgerFile {
         let parse = |bytes: Vec<u8>| serde_json::from_slice(&bytes).map_err(LedgerError::Damaged);
         let ledger = bytes.map(parse).transpose()?.unwrap_or_default();
         Ok(Self { store, ledger })
+    }
+
+    /// Like [`Self::open`], but a damaged file gives an incomplete ledger. The agent then goes on
+    /// observing and recording, and changes nothing.
+    pub fn open_or_replace(store: Arc<dyn LedgerStore>) -> Result<Self, LedgerError> {
+        match Self::open(store.clone()) {
+            Err(LedgerError::Damaged(error)) => {
+                tracing::warn!(%error, "ledger.json is damaged");
+                Ok(Self { store, ledger: Ledger { is_incomplete: true, ..Ledger::default() } })
+            }
+            result => result,
+        }
     }
 
     pub fn ledger(&self) -> &Ledger {

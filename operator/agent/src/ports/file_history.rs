@@ -17,6 +17,16 @@ pub enum Content {
     File(Vec<u8>),
 }
 
+impl Content {
+    /// Empty unless it is a file.
+    pub fn into_bytes(self) -> Vec<u8> {
+        match self {
+            Self::File(bytes) => bytes,
+            Self::Absent | Self::Directory => Vec::new(),
+        }
+    }
+}
+
 /// The bytes may be a secret.
 impl std::fmt::Debug for Content {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

@@ -31,7 +31,7 @@ pub trait Guests: Send + Sync {
     fn runs_task_for(&self, _guest: u32) -> bool {
         false
     }
-    /// Runs a command line of `qm` or `pct` here, or over SSH at an address. Returns its output.
+    /// Runs a command line, such as one of `qm`, here or over SSH at an address. Returns its output.
     fn run_on_node(
         &self,
         _line: &str,

@@ -69,6 +69,8 @@ pub struct History {
     pub without_log: Option<Database>,
     /// The cluster-wide locks that another program holds.
     pub held_locks: BTreeSet<&'static str>,
+    /// The paths that pmxcfs does not let anything write.
+    pub refused: BTreeSet<String>,
 }
 
 impl FileHistory for FakeHost {
@@ -114,6 +116,10 @@ impl FileHistory for FakeHost {
     fn write_path(&self, path: &str, content: &Content) -> io::Result<()> {
         let now = crate::ports::Clock::time(self).as_second();
         let mut world = self.world();
+        let is_too_large = matches!(content, Content::File(bytes) if bytes.len() > 1 << 20);
+        if is_too_large || world.history.refused.contains(path) {
+            return Err(io::Error::other(format!("/etc/pve/{path}: refused")));
+        }
         let database = world.history.database.get_or_insert_default();
         if *content == Content::Absent && !database.listing.rows.contains_key(path) {
             return Err(io::ErrorKind::NotFound.into());

@@ -1,6 +1,7 @@
 //! What the connected nodes of a cluster report about its outside copy.
 
 use anyhow::bail;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::pve::outside_copy::sheet::key_name;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::PveHostStatus;
@@ -49,18 +50,25 @@ impl<'a> CopyReports<'a> {
 
     /// The target, the age and the key, for `status`. A failure is among the problems too.
     /// A host that has not joined yet writes a copy of its own files, which does not count.
-    pub fn summary(&self, age: impl Fn(&OutsideCopyStatus) -> Option<String>) -> Option<String> {
+    pub fn summary(&self, age: impl Fn(&Time) -> String) -> Option<String> {
         let members =
             self.0.iter().filter(|(_, status)| status.files.iter().any(|it| it.disk.is_some()));
         let (_, attempt) = Self(members.copied().collect())
             .attempts()
             .max_by_key(|(_, attempt)| &attempt.written_at)?;
-        let written =
-            age(attempt).map_or("not written".to_owned(), |age| format!("written {age} ago"));
+        let written = match &attempt.written_at {
+            Some(time) => format!("written {} ago", age(time)),
+            None => "not written".to_owned(),
+        };
+        let rehearsed = match (&attempt.rehearsal_failure, &attempt.rehearsed_at) {
+            (Some(_), _) => "its rehearsal has failed".to_owned(),
+            (None, Some(time)) => format!("restored in a rehearsal {} ago", age(time)),
+            (None, None) => "not rehearsed yet".to_owned(),
+        };
         let state =
             if attempt.failure.is_some() { "the last attempt has failed" } else { "current" };
         Some(format!(
-            "on {} with the key {}; {written}, {state}",
+            "on {} with the key {}; {written}, {state}; {rehearsed}",
             attempt.storage,
             key_name(&attempt.recipient)
         ))
@@ -79,7 +87,11 @@ mod tests {
         let settings = json!({"storage": "nas", "recipient": "age1"});
         let known =
             signer.map(|signer| json!({"settings": settings, "isEnabled": true, "signer": signer}));
-        let health = json!({"knownCopy": known, "outsideCopy": settings});
+        let mut attempt = settings;
+        for key in ["writtenAt", "rehearsedAt"] {
+            attempt[key] = "2026-01-01T00:00:00Z".into();
+        }
+        let health = json!({"knownCopy": known, "outsideCopy": attempt});
         let files = json!({"disk": {"version": 1, "digest": "0".repeat(64)}});
         let status = json!({"conditions": [connected], "health": health,
                             "files": files});
@@ -102,11 +114,13 @@ mod tests {
     fn the_summary_has_the_target_the_age_and_the_key() {
         let host = host(None);
         let summary =
-            CopyReports::of_hosts([("n1", &host)].into_iter()).summary(|_| Some("5 min".into()));
+            CopyReports::of_hosts([("n1", &host)].into_iter()).summary(|_| "5 min".into());
         let key = key_name("age1");
         assert_eq!(
             summary.unwrap(),
-            format!("on nas with the key {key}; written 5 min ago, current")
+            format!(
+                "on nas with the key {key}; written 5 min ago, current; restored in a rehearsal 5 min ago"
+            )
         );
     }
 
@@ -114,6 +128,9 @@ mod tests {
     fn the_copy_of_a_host_that_has_not_joined_is_not_the_clusters() {
         let mut host = host(None);
         host.status.as_mut().unwrap().files = None;
-        assert_eq!(CopyReports::of_hosts([("n3", &host)].into_iter()).summary(|_| None), None);
+        assert_eq!(
+            CopyReports::of_hosts([("n3", &host)].into_iter()).summary(|_| String::new()),
+            None
+        );
     }
 }

@@ -5,7 +5,8 @@ use std::fs;
 use std::path::PathBuf;
 
 use pvecm_compat::{MEMORY_RELEASES, stored, stored_path};
-use pvecm_core::pve::outside_copy::hold::{HELD_GUESTS, HeldGuests, Hold};
+use pvecm_core::pve::outside_copy::held_guests::{HELD_GUESTS, HeldGuests};
+use pvecm_core::pve::outside_copy::hold::Hold;
 use pvecm_core::pve::outside_copy::old_machines::{OLD_MACHINES, OldMachine};
 use pvecm_core::pve::outside_copy::sheet::{Keys, SignerMatch};
 
@@ -80,8 +81,8 @@ fn a_release_gives_back_every_held_job_and_resource() {
         let mut after = before.clone();
         for (path, text) in hold.release(&hold.held_ids()).unwrap().writes {
             match text {
-                Some(text) => after.insert(path.to_owned(), text),
-                None => after.remove(path),
+                Some(text) => after.insert(path, text),
+                None => after.remove(&path),
             };
         }
         for (held, path) in [

@@ -46,6 +46,7 @@ mod pace;
 mod quorum;
 mod relay_outcome;
 mod secret;
+mod size;
 mod spec_recheck;
 mod spec_warnings;
 mod ssh_keys;

@@ -102,7 +102,8 @@ impl GuestConfig {
 
     /// The text as it is when the task that has locked the guest changes nothing.
     pub fn unlocked(&self) -> String {
-        self.0.split_inclusive('\n').filter(|line| key_of(line) != "lock").collect()
+        let (own, sections) = self.0.split_at(self.0.find("\n[").map_or(self.0.len(), |at| at + 1));
+        own.split_inclusive('\n').filter(|line| key_of(line) != "lock").chain([sections]).collect()
     }
 
     /// The whole text.

@@ -336,6 +336,10 @@ codes! {
         "A member runs `pmxcfs -l`, so its /etc/pve diverges from the cluster's.";
     HistoryStopped: Warning, Other, [], [],
         "A node cannot record the history of /etc/pve, for example because its disk is nearly full.";
+    HistoryShortened: Risk, Other, [], [],
+        "A node's history of /etc/pve lacks versions that are younger than its period.";
+    AgentStateLost: Warning, Other, [], [],
+        "The state file of a node's agent was damaged. The agent changes nothing until it knows that no change is running.";
     DiskReadOnly: Warning, Files,
         [DiskFull, DiskNearlyFull, DatabaseDamaged, PmxcfsStopped, PmxcfsHangs, PmxcfsOutdated, HistoryStopped], [],
         "The file system with a node's config.db is read-only, so pmxcfs cannot store changes.";
@@ -393,6 +397,8 @@ codes! {
         "A node's pveproxy serves another certificate than /etc/pve has for that node.";
     OutsideCopyFailed: Warning, Other, [], [],
         "The outside copy cannot be brought up to date, for example because its share hangs or is not mounted.";
+    CopyRehearsalFailed: Warning, Other, [], [],
+        "A node has tried to restore the outside copy on a private pmxcfs, and that has failed.";
     GuestsHeld: Risk, Other, [], [],
         "A copy was restored. No guest starts by HA or at boot, and no job runs, until the administrator says so. It becomes a warning after an hour.";
     OldSystemDisk: Critical, Absence,
@@ -405,6 +411,8 @@ codes! {
         "The outside copy is on a system disk, in the cluster's own Ceph, or on a share that a node serves.";
     GuestCannotStart: Risk, Other, [], [],
         "A guest lacks a storage, a bridge or a device on its node, or on a node to which HA would recover it.";
+    TooManyGuests: Risk, Other, [], [],
+        "A node has more than 4,096 guests, so `whatif` and a maintenance do not know them.";
     StaleEntry: Risk, Other, [], [],
         "A guest has a lock that no task holds, or a job, a storage or an HA rule names a node that is no member.";
     AuthorityRejected: Risk, Other, [], [],

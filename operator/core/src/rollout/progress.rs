@@ -75,12 +75,27 @@ pub(super) fn progress(
             StageProgress::Ended(StageEnd::MajorityDead(gone))
         }
         (_, Some(wait), _, _) | (None, None, Some(wait), _) => StageProgress::Running(wait),
+        (Some(StageEnd::RolledBack(message)), None, _, _) => {
+            StageProgress::Ended(StageEnd::RolledBack(with_refusals(message, stage, hosts)))
+        }
         (Some(end), None, _, _) => StageProgress::Ended(end),
         // A new plan covers the remaining work without that host.
         (None, None, None, Some(gone)) => StageProgress::Ended(StageEnd::HostGone(gone)),
         (None, None, None, None) if past => StageProgress::Ended(StageEnd::ConfigReplaced),
         (None, None, None, None) => StageProgress::Applied,
     }
+}
+
+/// The other agents only know that a host was not prepared in time. Its own agent says why.
+fn with_refusals(
+    mut message: String,
+    stage: &Stage,
+    hosts: &BTreeMap<HostName, HostView>,
+) -> String {
+    for (host, view) in hosts.iter().filter(|(host, view)| stage.concerns(host) && view.connected) {
+        message.extend(view.health.refusal.iter().map(|why| format!("; {host} says: {why}")));
+    }
+    message
 }
 
 /// Whether only a joining or restarting host has given up so far. It does not wait for the members,

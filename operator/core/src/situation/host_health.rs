@@ -19,6 +19,8 @@ pub struct HostHealth {
     pub checks_itself: bool,
     /// The results of those checks.
     pub findings: Vec<Problem>,
+    /// Why the agent does not begin the present stage.
+    pub refusal: Option<String>,
     /// The paths that the agent had a reason to test.
     pub tests: BTreeMap<(LinkNumber, NodeId), PathTest>,
     /// The links that are slow or lossy, with their figures.

@@ -1,11 +1,19 @@
 //! Beginning a stage.
 
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use pvecm_crds::PveChange;
 
 use super::*;
+use crate::ports::LedgerStore;
 
 fn begins_a_reload(fake: &FakeHost) -> Agent {
-    let mut agent = agent_on(fake, "n1", empty_ledger());
+    sees_a_reload(fake, empty_ledger())
+}
+
+fn sees_a_reload(fake: &FakeHost, ledger_file: LedgerFile) -> Agent {
+    let mut agent = agent_on(fake, "n1", ledger_file);
     let config = json!({"version": 1, "digest": Digest::of(b"").to_string(), "text": ""});
     let change = json!({
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveChange", "metadata": {"name": "prod-1"},
@@ -26,6 +34,50 @@ fn begins_a_reload(fake: &FakeHost) -> Agent {
     agent.observe().unwrap();
     agent.step().unwrap();
     agent
+}
+
+#[test]
+fn an_agent_with_a_damaged_ledger_runs_no_stage_of_a_change_that_had_begun() {
+    let store = Arc::new(MemoryStore(Some(Vec::new()).into()));
+    let fake = FakeHost::member(SINGLE);
+    let mut agent = sees_a_reload(&fake, LedgerFile::open_or_replace(store.clone()).unwrap());
+    let ledger = agent.ledger_file.ledger();
+    assert!(ledger.is_incomplete && ledger.pending.is_none());
+
+    let running = agent.env.api.changes().clone();
+    let mut ended = json!(*running["prod-1"]);
+    ended["status"]["outcome"] = "Succeeded".into();
+    let ended = [("prod-1".to_owned(), Arc::new(serde_json::from_value(ended).unwrap()))];
+    agent.on_api(ApiUpdate::Changes(ended.into()));
+    step(&mut agent);
+    assert!(!LedgerFile::open(store).unwrap().ledger().is_incomplete);
+    // A server from a backup releases the change again.
+    agent.on_api(ApiUpdate::Changes(running));
+    step(&mut agent);
+    assert_eq!(agent.ledger_file.ledger().pending, None);
+}
+
+#[test]
+fn a_full_disk_is_named_and_the_stage_begins_once_it_has_room() {
+    #[derive(Default)]
+    struct FullDisk(AtomicBool);
+    impl LedgerStore for FullDisk {
+        fn load(&self) -> io::Result<Option<Vec<u8>>> {
+            Ok(None)
+        }
+        fn save(&self, _: &[u8]) -> io::Result<()> {
+            let has_room = self.0.load(Ordering::Relaxed);
+            if has_room { Ok(()) } else { Err(nix::Error::ENOSPC.into()) }
+        }
+    }
+    let disk = Arc::new(FullDisk::default());
+    let mut agent =
+        sees_a_reload(&FakeHost::member(SINGLE), LedgerFile::open(disk.clone()).unwrap());
+    let said = condition(&mut agent, kind::APPLIED).unwrap().message;
+    assert!(said.contains("No space left on device"), "{said}");
+    disk.0.store(true, Ordering::Relaxed);
+    step(&mut agent);
+    assert!(agent.ledger_file.ledger().pending.is_some());
 }
 
 /// The rollback of a new cluster deletes a key that the host did not have before.

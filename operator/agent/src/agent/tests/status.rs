@@ -1,5 +1,7 @@
 //! What the status reports, and when it is published.
 
+use pvecm_core::pve::guest_needs::GuestReport;
+
 use super::*;
 use crate::components::status::build::status;
 
@@ -179,4 +181,31 @@ async fn the_operator_learns_of_a_long_task_and_of_its_end() {
         let tasks = pvecm_crds::convert::host_health(&published(&mut agent)).long_tasks;
         assert_eq!(tasks.iter().map(|task| task.kind).collect::<Vec<_>>(), reported);
     }
+}
+
+/// A node also reports the guests of the nodes that it misses.
+#[test]
+fn the_status_of_one_of_64_nodes_with_20_000_guests_fits_the_api_server() {
+    let node = |n| format!("node {{\n name: n{n}\n nodeid: {n}\n ring0_addr: 10.0.0.{n}\n }}\n");
+    let nodes: String = (1..=64).map(node).collect();
+    let start = TEXT.split_once("nodelist").unwrap().0;
+    let fake = FakeHost::member(&format!("{start}nodelist {{\n{nodes}}}\n"));
+    let guests = (999_000_000..999_020_000).map(|id| (id, format!("n{}", id % 64 + 1)));
+    fake.world().other_guests.extend(guests);
+    let mut agent = agent_on(&fake, "n1", empty_ledger());
+    agent.observe().unwrap();
+    let mut status = status(&agent.env.state, &agent.env.identity, None);
+    assert!(status.missing.iter().map(|node| node.guests.len()).sum::<usize>() > 19_000);
+
+    // The table of guests is bounded, and this is the largest one.
+    let ids: Vec<i32> = (999_000_000..).take(GuestReport::MOST_GUESTS).collect();
+    let need = json!({"kind": "Bridge", "name": "", "guests": ids});
+    let needs = vec![need; GuestReport::MOST_MENTIONS / GuestReport::MOST_GUESTS + 1];
+    let own = json!({"name": "n1", "guests": ids, "containers": ids, "startedByHa": ids,
+                     "inBackup": ids, "needs": needs});
+    let table = json!({"nodes": [own], "ha": {"frozen": ids}});
+    status.health.get_or_insert_default().guest_table = serde_json::from_value(table).unwrap();
+    // etcd stores 1.5 MiB, which has to include the list of the fields' owners.
+    let bytes = json!(status).to_string().len();
+    assert!(bytes < 1 << 20, "{bytes}");
 }

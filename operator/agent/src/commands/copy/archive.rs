@@ -1,46 +1,56 @@
-//! Packs and unpacks tar archives in memory. No path of an archive reaches the file system unchecked.
+//! Packs and unpacks tar archives. No path of an archive reaches the file system unchecked.
 
-use std::io::Read;
+use std::io::{Read, Write};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use tar::{EntryType, Header};
 
 use super::contents::Contents;
+use super::files::Files;
 use crate::ports::Content;
 
 /// The limit of pmxcfs for one file.
-pub const LARGEST_FILE: u64 = 1 << 20;
+const LARGEST_FILE: u64 = 1 << 20;
 /// pmxcfs stores 128 MiB in all. The rest is for tar's headers.
 pub const LARGEST_ARCHIVE: u64 = 256 << 20;
 
-pub fn pack(contents: &Contents, mtime: i64) -> Result<Vec<u8>> {
-    let mut archive = tar::Builder::new(Vec::new());
-    for path in contents.0.keys() {
-        let (kind, mode, bytes) = match contents.file(path) {
-            Some(bytes) => (EntryType::Regular, 0o600, bytes),
-            None => (EntryType::Directory, 0o700, &[][..]),
-        };
-        let mut header = Header::new_gnu();
-        header.set_entry_type(kind);
-        header.set_mode(mode);
-        header.set_mtime(mtime.unsigned_abs());
-        header.set_size(bytes.len() as u64);
-        archive.append_data(&mut header, path, bytes)?;
-    }
-    Ok(archive.into_inner()?)
+/// The header of a file with this length, or of a directory.
+pub fn header(length: Option<usize>, mtime: i64) -> Header {
+    let mut header = Header::new_gnu();
+    header.set_entry_type(if length.is_some() { EntryType::Regular } else { EntryType::Directory });
+    header.set_mode(if length.is_some() { 0o600 } else { 0o700 });
+    header.set_mtime(mtime.unsigned_abs());
+    header.set_size(length.unwrap_or(0) as u64);
+    header
 }
 
-/// `largest` is the limit for one entry.
-pub fn unpack(reader: impl Read, largest: u64) -> Result<Contents> {
+pub fn pack(files: &dyn Files, mtime: i64, output: impl Write) -> Result<()> {
+    let mut archive = tar::Builder::new(output);
+    files.visit(&mut |path, bytes| {
+        let data = bytes.unwrap_or_default();
+        check_entry(path, data.len() as u64).context("a restore would refuse this copy")?;
+        Ok(archive.append_data(&mut header(bytes.map(<[u8]>::len), mtime), path, data)?)
+    })?;
+    Ok(archive.into_inner()?.flush()?)
+}
+
+pub fn unpack(reader: impl Read) -> Result<Contents> {
     let mut archive = tar::Archive::new(reader.take(LARGEST_ARCHIVE));
+    let contents = read_entries(&mut archive);
+    let has_room = archive.into_inner().limit() > 0;
+    ensure!(has_room, "its files exceed the limit of {} MiB", LARGEST_ARCHIVE >> 20);
+    contents
+}
+
+fn read_entries(archive: &mut tar::Archive<impl Read>) -> Result<Contents> {
     let mut contents = Contents::default();
     for entry in archive.entries()? {
         let mut entry = entry?;
         let path =
             String::from_utf8(entry.path_bytes().into_owned()).context("a path is not UTF-8")?;
         let size = entry.size();
-        let mut bytes = Vec::new();
-        check_entry(&path, size, largest)?;
+        check_entry(&path, size)?;
+        let mut bytes = Vec::with_capacity(size.try_into()?);
         ensure!(entry.read_to_end(&mut bytes)? as u64 == size, "it ends inside {path:?}");
         let content = match entry.header().entry_type() {
             EntryType::Regular => Content::File(bytes),
@@ -49,13 +59,15 @@ pub fn unpack(reader: impl Read, largest: u64) -> Result<Contents> {
         };
         ensure!(contents.0.insert(path.clone(), content).is_none(), "it has {path:?} twice");
     }
-    ensure!(archive.into_inner().limit() > 0, "it has more than {LARGEST_ARCHIVE} bytes");
     Ok(contents)
 }
 
-pub fn check_entry(path: &str, size: u64, largest: u64) -> Result<()> {
+fn check_entry(path: &str, size: u64) -> Result<()> {
     let stays_inside = path.split('/').all(|name| !["", ".", ".."].contains(&name));
     ensure!(stays_inside, "its path {path:?} leaves its directory");
-    ensure!(size <= largest, "its entry {path:?} has {size} bytes, and the limit is {largest}");
+    ensure!(
+        size <= LARGEST_FILE,
+        "its entry {path:?} has {size} bytes, and the limit is {LARGEST_FILE}"
+    );
     Ok(())
 }

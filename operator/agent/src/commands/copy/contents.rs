@@ -6,7 +6,6 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use pvecm_core::conf::Config;
-use pvecm_core::ids::Digest;
 use pvecm_core::pve::history::paths::{configured_guest, node_of};
 use pvecm_core::pve::latin1;
 use pvecm_core::pve::outside_copy::old_machines::OldMachine;
@@ -15,10 +14,10 @@ use pvecm_crds::outside_copy::OutsideCopy;
 
 use super::outside::Members;
 use crate::adapters::read_optional;
-use crate::host::outside_copy::database::read_database;
+use crate::host::outside_copy::database::{read_files, with_snapshot};
 use crate::host::outside_copy::old_machines::host_keys_of;
 use crate::host::saved_files::document::Document;
-use crate::ports::{Content, Host};
+use crate::ports::{Content, Host, Snapshot};
 
 pub const PVE: &str = "etc/pve/";
 pub const AGENT: &str = "agent/";
@@ -32,7 +31,11 @@ pub struct Contents(pub BTreeMap<String, Content>);
 impl Contents {
     /// Reads all of /etc/pve at one moment.
     pub fn of_database(host: &Host) -> Result<Self> {
-        let files = read_database(host, is_copied).context("cannot read config.db")?;
+        with_snapshot(host, |snapshot| Self::of_snapshot(snapshot, is_copied))
+    }
+
+    pub fn of_snapshot(snapshot: &dyn Snapshot, is_wanted: fn(&str) -> bool) -> Result<Self> {
+        let files = read_files(snapshot, is_wanted).context("cannot read config.db")?;
         Ok(Self(
             files.into_iter().map(|(path, content)| (format!("{PVE}{path}"), content)).collect(),
         ))
@@ -146,16 +149,5 @@ impl Contents {
             members.names.insert(node);
         }
         Ok(members)
-    }
-
-    /// It also covers the signing key, so it does not help to guess a file.
-    pub fn digest(&self) -> Digest {
-        let mut listing = Vec::new();
-        for path in self.0.keys() {
-            let bytes = self.file(path);
-            listing.extend_from_slice(format!("{path}\0{:?}\0", bytes.map(<[u8]>::len)).as_bytes());
-            listing.extend_from_slice(bytes.unwrap_or_default());
-        }
-        Digest::of(&listing)
     }
 }

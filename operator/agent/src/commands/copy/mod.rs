@@ -3,10 +3,13 @@
 mod archive;
 mod contents;
 mod enable;
+mod files;
 mod format;
 mod outside;
+mod rehearsal;
 mod release;
 mod restore;
+mod sandbox;
 mod share;
 mod source;
 mod start;
@@ -27,12 +30,14 @@ use pvecm_core::pve::outside_copy::storage::STORAGES;
 use self::contents::{AGENT, Contents};
 use self::enable::Enable;
 use self::release::ReleaseGuests;
+use self::restore::{UNWRITTEN, Unwritten};
 use self::source::Source;
 use super::files::ask_on_terminal;
+use super::files::print::printable;
 use crate::history::recorder::Recorder;
 use crate::history::store::Cause;
-use crate::host::outside_copy::RESTORED;
 use crate::host::outside_copy::record::Record;
+use crate::host::outside_copy::{RESTORED, hold};
 use crate::ports::{Arrival, Host};
 
 const UNCHANGED: &str = "nothing was changed";
@@ -46,14 +51,14 @@ pub enum Command {
     /// Stop writing copies. The existing ones and the key stay.
     #[command(after_help = "Example: pvecmctl copy disable")]
     Disable,
-    /// Write a copy now, unless the newest one is current.
+    /// Write a copy now, unless the newest one is current, and rehearse its restore.
     #[command(after_help = "Example: pvecmctl copy write")]
     Write {
-        /// Report the result only to the agent, and exit with 0.
+        /// Report the result only to the agent, rehearse only if that is due, and exit with 0.
         #[arg(long)]
         quiet: bool,
     },
-    /// Check that a copy is whole, and that the sheet opens it.
+    /// Check that the sheet opens a copy, and rehearse its restore. Changes nothing.
     #[command(after_help = "Example: pvecmctl copy verify /mnt/pve/nas --sheet sheet.txt")]
     Verify(Source),
     /// Put a copy on this host, which must be a new installation with an old node's name.
@@ -71,6 +76,12 @@ pub enum Command {
     /// Start this node's guests as they are released. For the unit pvecm-agent-held-guests.
     #[command(hide = true)]
     StartReleased,
+    /// Print what this node's status says about the held guests. For the agent.
+    #[command(hide = true)]
+    ReportHeld,
+    /// Restore the archive from the input on a second pmxcfs. For `write` and `verify`.
+    #[command(hide = true)]
+    Rehearse { cluster: String },
 }
 
 impl Command {
@@ -87,13 +98,16 @@ impl Command {
             Self::Restore { source, yes } => restore(host, &source, yes),
             Self::ReleaseGuests(release) => release.run(host, &mut std::io::stdout()),
             Self::StartReleased => start::start_released(host),
+            Self::ReportHeld => Ok(serde_json::to_writer(std::io::stdout(), &hold::report(host)?)?),
+            Self::Rehearse { cluster } => sandbox::rehearse(host, &cluster),
         }
     }
 }
 
 /// A sheet that opens only earlier copies has failed its test. Only a node of the cluster knows that.
 fn verify(host: &Host, source: &Source) -> Result<()> {
-    let key = key_name(&source.open()?.0.recipient);
+    let (manifest, copy) = source.open()?;
+    let key = key_name(&manifest.recipient);
     let record = host.ask(crate::ports::Source::Pmxcfs, Record::read);
     if let Ok(Ok(Some(record))) = record {
         ensure!(
@@ -103,6 +117,12 @@ fn verify(host: &Host, source: &Source) -> Result<()> {
             key_name(&record.copy.recipient)
         );
     }
+    if !nix::unistd::geteuid().is_root() || !Path::new(sandbox::PMXCFS).exists() {
+        println!("Its restore was not rehearsed, because that needs root on a Proxmox VE host.");
+        return Ok(());
+    }
+    rehearsal::run(&manifest.cluster, &copy).context(rehearsal::FAILED)?;
+    println!("{}", rehearsal::PASSED);
     Ok(())
 }
 
@@ -129,21 +149,33 @@ fn restore(host: &Host, source: &Source, is_agreed: bool) -> Result<()> {
     check().context("/etc/pve was not changed")?;
     Recorder::record_now(host, Cause::Write)
         .context("/etc/pve was not changed, because its history cannot keep the present files")?;
-    write_files(host, &manifest.cluster, &copy)
+    let unwritten = write_files(host, &manifest.cluster, &copy)
         .context("the restore is unfinished; run the command again")?;
-    println!("/etc/pve is restored. Its history has the files that were replaced.");
+    if unwritten.is_empty() {
+        println!("/etc/pve is restored. Its history has the files that were replaced.");
+    }
+    for file in &unwritten {
+        println!("Not restored: {}", printable(&file.error.to_string()));
+    }
     if let Some(note) = restore::change_of_id(&Contents::of_database(host)?, &copy) {
         println!("{note}");
     }
-    print_next_steps(&copy)
+    print_next_steps(&copy)?;
+    ensure!(
+        unwritten.is_empty(),
+        "/etc/pve has refused the files above, and all others are restored; the refused ones are in \
+         {RESTORED}/{UNWRITTEN}"
+    );
+    Ok(())
 }
 
-fn write_files(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
-    restore::write_cluster_files(host, cluster, copy)?;
+fn write_files(host: &Host, cluster: &str, copy: &Contents) -> Result<Vec<Unwritten>> {
+    let unwritten = restore::write_cluster_files(host, cluster, copy)?;
+    restore::keep_for_rebuild(copy, &unwritten, Path::new(RESTORED))?;
     // As after a join, the host needs a certificate from the cluster's authority.
     block_on(host.trust.share(Arrival::Joined))?;
     host.trust.reload_daemons()?;
-    restore::keep_for_rebuild(copy, Path::new(RESTORED))
+    Ok(unwritten)
 }
 
 fn print_next_steps(copy: &Contents) -> Result<()> {

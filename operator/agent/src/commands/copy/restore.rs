@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
+use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 
@@ -13,17 +14,24 @@ use pvecm_core::pve::history::paths::CLUSTER_ID;
 use pvecm_core::pve::latin1;
 use pvecm_core::pve::outside_copy::hold::{GUESTS_HELD, RESOURCES};
 use pvecm_core::pve::outside_copy::old_machines::{OLD_MACHINES, OldMachine};
-use pvecm_core::pve::outside_copy::restore::{AUTHORIZED_KEYS, is_restored_as_is, merge_storages};
+use pvecm_core::pve::outside_copy::restore::{
+    AUTHORIZED_KEYS, COPY_RECORD, is_restored_as_is, merge_storages,
+};
 use pvecm_core::pve::outside_copy::storage::STORAGES;
 use pvecm_crds::outside_copy::OutsideCopy;
 
 use super::contents::{AGENT, Contents, PVE, SETTINGS};
 use crate::adapters::replace_file;
-use crate::host::outside_copy::hold::{hold_in, write_all};
+use crate::host::outside_copy::hold::{content_of, hold_in, write_path};
 use crate::host::outside_copy::old_machines::first_answering;
 use crate::host::outside_copy::record::{Record, signer};
 use crate::host::outside_copy::settings::{Settings, store_settings};
 use crate::ports::{Content, DiskFile, Host, InterfaceAddress};
+
+/// A file with more bytes is restored after the others.
+const LARGE: usize = 64 << 10;
+/// The directory in which a restore leaves the files that /etc/pve has refused.
+pub const UNWRITTEN: &str = "unwritten";
 
 /// Refuses a host that would lose something, or would not find its guests.
 pub fn check_host(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
@@ -84,26 +92,61 @@ pub fn check_old_members(host: &Host, cluster: &str, copy: &Contents) -> Result<
     )
 }
 
-/// Writes /etc/pve. The guests are held first, so none starts after an interruption.
-pub fn write_cluster_files(host: &Host, cluster: &str, copy: &Contents) -> Result<()> {
+/// A file that /etc/pve has refused.
+#[derive(Debug)]
+pub struct Unwritten {
+    /// Its path below /etc/pve.
+    path: String,
+    content: Content,
+    /// It names the file.
+    pub error: io::Error,
+}
+
+/// Names the first few.
+pub fn summary(unwritten: &[Unwritten]) -> String {
+    let named: Vec<String> = unwritten.iter().take(3).map(|it| it.error.to_string()).collect();
+    match unwritten.len() - named.len() {
+        0 => format!("cannot write {}", named.join("; ")),
+        others => format!("cannot write {}; and {others} more", named.join("; ")),
+    }
+}
+
+/// Writes /etc/pve, and returns what that has refused. One file does not hold up the others. The guests
+/// are held first, so none starts after an interruption.
+pub fn write_cluster_files(host: &Host, cluster: &str, copy: &Contents) -> Result<Vec<Unwritten>> {
     let present = Contents::of_database(host)?;
-    let write =
-        |path, text: String| host.history.write_path(path, &Content::File(latin1::encode(&text)));
-    write_all(host, hold_in(copy.below(PVE))?.begin()?)?;
-    for (path, content) in copy.below(PVE).filter(|(path, _)| is_restored_as_is(path)) {
+    let mut unwritten = Vec::new();
+    let mut write = |path: &str, content: &Content| match write_path(host, path, content) {
+        Err(error) if path == GUESTS_HELD || !host.pmxcfs.writable() => Err(error),
+        Err(error) => {
+            unwritten.push(Unwritten { path: path.to_owned(), content: content.clone(), error });
+            Ok(())
+        }
+        Ok(()) => Ok(()),
+    };
+    for (path, content) in hold_in(copy.below(PVE))?.begin()?.into_iter().map(content_of) {
+        write(&path, &content)?;
+    }
+    let file = |text: &str| Content::File(latin1::encode(text));
+    let [installed, copied] = [&present, copy].map(|files| files.pve_text(STORAGES));
+    write(STORAGES, &file(&merge_storages(&installed, &copied, &host.machine.hostname()).text))?;
+    let [installed, copied] = [&present, copy].map(|files| files.pve_text(AUTHORIZED_KEYS));
+    write(AUTHORIZED_KEYS, &file(&authorized_keys(&installed, &copied, &copy.node_directories())))?;
+    write(OLD_MACHINES, &file(&serde_json::to_string(&old_machines(host, cluster, copy)?)?))?;
+    // If /etc/pve becomes full, the files that are left over are few and large.
+    let mut files: Vec<_> = copy.below(PVE).filter(|(path, _)| is_restored_as_is(path)).collect();
+    files.sort_by_key(|(path, _)| copy.pve_file(path).is_some_and(|bytes| bytes.len() > LARGE));
+    for (path, content) in files {
         if present.0.get(&format!("{PVE}{path}")) != Some(content) {
-            host.history.write_path(path, content)?;
+            write(path, content)?;
         }
     }
-    let [installed, copied] = [&present, copy].map(|files| files.pve_text(STORAGES));
-    write(STORAGES, merge_storages(&installed, &copied, &host.machine.hostname()).text)?;
-    let [installed, copied] = [&present, copy].map(|files| files.pve_text(AUTHORIZED_KEYS));
-    write(AUTHORIZED_KEYS, authorized_keys(&installed, &copied, &copy.node_directories()))?;
-    write(OLD_MACHINES, serde_json::to_string(&old_machines(host, cluster, copy)?)?)?;
     // The signing key is back too, so the same sheet opens the next copies.
     let copy: OutsideCopy = serde_json::from_slice(copy.file(SETTINGS).unwrap_or_default())?;
-    Record::new(copy.clone(), true, signer(host, &copy)?, None).store(host)?;
-    Ok(store_settings(host, &Settings { copy, is_from_spec: false })?)
+    let record = Record::new(copy.clone(), true, signer(host, &copy)?, None);
+    write(COPY_RECORD, &Content::File(serde_json::to_vec(&record)?))?;
+    store_settings(host, &Settings { copy, is_from_spec: false })?;
+    Ok(unwritten)
 }
 
 /// Those of the copy, and those of earlier rebuilds. Installations from one image may share this host's ID.
@@ -119,13 +162,17 @@ fn old_machines(host: &Host, cluster: &str, copy: &Contents) -> Result<Vec<OldMa
 }
 
 /// Leaves what `rebuild` needs in a directory: corosync.conf, the spec, and the nodes' own files.
-pub fn keep_for_rebuild(copy: &Contents, directory: &Path) -> Result<()> {
+/// The files that /etc/pve has refused go there too.
+pub fn keep_for_rebuild(copy: &Contents, unwritten: &[Unwritten], directory: &Path) -> Result<()> {
     if directory.exists() {
         fs::remove_dir_all(directory)?;
     }
     let conf = copy.below(PVE).filter(|(path, _)| *path == "corosync.conf");
-    for (name, content) in copy.below(AGENT).chain(conf) {
-        let (path, Content::File(bytes)) = (directory.join(name), content) else { continue };
+    let needed = copy.below(AGENT).chain(conf).map(|(name, it)| (directory.join(name), it));
+    let refused =
+        unwritten.iter().map(|it| (directory.join(UNWRITTEN).join(&it.path), &it.content));
+    for (path, content) in needed.chain(refused) {
+        let Content::File(bytes) = content else { continue };
         DirBuilder::new().recursive(true).mode(0o700).create(path.parent().unwrap_or(directory))?;
         replace_file(&path, bytes, 0o600)?;
     }

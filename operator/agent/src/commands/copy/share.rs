@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -14,6 +14,7 @@ use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use pvecm_core::pve::outside_copy::storage::{Place, expired};
 use pvecmctl::sheet_file::COPIES;
 
+use super::format::{Manifest, SignedCopy};
 use super::outside::SYSTEM;
 use crate::adapters::{UNFINISHED, remove_unfinished};
 
@@ -91,17 +92,21 @@ impl Directory {
 
     /// Adds a copy. It gets its name only after it was synced and read back, and only then are older ones
     /// deleted. So a power cut at any moment leaves whole copies.
-    pub fn add(&self, bytes: &[u8], now: Timestamp, keep_daily: usize) -> Result<PathBuf> {
+    pub fn add(
+        &self,
+        write: impl FnOnce(&File) -> Result<()>,
+        now: Timestamp,
+        keep_daily: usize,
+    ) -> Result<(PathBuf, Manifest)> {
         remove_unfinished(&self.0)?;
-        let mut file = tempfile::Builder::new().prefix(UNFINISHED).tempfile_in(&self.0)?;
-        file.as_file_mut().write_all(bytes)?;
+        let file = tempfile::Builder::new().prefix(UNFINISHED).tempfile_in(&self.0)?;
+        write(file.as_file())?;
         file.as_file().sync_all()?;
         // The read would otherwise be answered from this node's memory.
         posix_fadvise(file.as_file(), 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED)?;
-        ensure!(
-            fs::read(file.path())? == bytes,
-            "the storage has returned other bytes than were written"
-        );
+        let written = SignedCopy::read(file.path()).ok();
+        let manifest =
+            written.context("the storage has returned other bytes than were written")?.manifest;
         // The new copy must sort last, also after a clock was set back.
         let after_newest = self.times()?.last().map_or(0, |newest| newest + 1);
         let path = self.path(now.as_second().max(after_newest));
@@ -112,6 +117,6 @@ impl Directory {
         for time in expired(&copies, keep_daily) {
             fs::remove_file(self.path(time))?;
         }
-        Ok(path)
+        Ok((path, manifest))
     }
 }

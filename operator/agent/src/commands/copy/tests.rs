@@ -1,4 +1,4 @@
-use std::fs;
+use std::fs::{self, File};
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
@@ -15,6 +15,7 @@ use tar::{EntryType, Header};
 use tempfile::TempDir;
 
 use super::contents::{Contents, PVE};
+use super::files::{Files as _, LiveFiles};
 use super::format::{Author, SignedCopy};
 use super::release::ReleaseGuests;
 use super::restore::{check_host, check_old_members, write_cluster_files};
@@ -69,10 +70,11 @@ impl Site {
     }
 
     fn write_after(&self, record: Option<&Record>) -> anyhow::Result<Current> {
-        let mut contents = Contents::of_database(&self.host)?;
+        let snapshot = self.host.history.snapshot()?.unwrap();
+        let mut files = LiveFiles::new(&*snapshot)?;
         let copy = self.settings();
-        contents.add_agent_files(&self.host, self.storage.path(), &copy)?;
-        write_if_changed(&self.host, &copy, record, contents, self.storage.path())
+        files.few.add_agent_files(&self.host, self.storage.path(), &copy)?;
+        write_if_changed(&self.host, &copy, record, files, self.storage.path())
     }
 
     fn copy(&self) -> Contents {
@@ -108,8 +110,19 @@ fn author(cluster: &str, key: &Identity, seed: u8) -> Author {
     Author { cluster: cluster.to_owned(), recipient: key.to_public(), key: signing }
 }
 
+fn written(write: impl FnOnce(&File) -> anyhow::Result<()>) -> Vec<u8> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    write(file.as_file()).unwrap();
+    fs::read(file.path()).unwrap()
+}
+
+/// Writes a copy without files.
+fn empty(author: &Author, now: Timestamp) -> impl FnOnce(&File) -> anyhow::Result<()> {
+    move |file| author.write(file, &Contents::default(), Digest::of(b""), now)
+}
+
 fn encoded(author: &Author) -> Vec<u8> {
-    author.encode(&Contents::default(), Timestamp::UNIX_EPOCH).unwrap()
+    written(empty(author, Timestamp::UNIX_EPOCH))
 }
 
 #[test]
@@ -152,8 +165,12 @@ fn a_signed_copy_with_a_bad_entry_is_refused() {
         header.set_entry_type(kind);
         header.set_size(size);
         header.set_cksum();
-        let bytes = own.encode_archive(header.as_bytes(), Digest::of(b""), Timestamp::UNIX_EPOCH);
-        assert_refused(&installed(), &bytes.unwrap(), &own.signer(), &key, cause);
+        let bytes = written(|file| {
+            let archive =
+                |output: &mut dyn std::io::Write| Ok(output.write_all(header.as_bytes())?);
+            own.write_archive(file, archive, Digest::of(b""), Timestamp::UNIX_EPOCH)
+        });
+        assert_refused(&installed(), &bytes, &own.signer(), &key, cause);
     }
 }
 
@@ -325,9 +342,7 @@ fn a_sheet_finds_its_newest_copy_after_the_host_has_got_another_name() {
     )
     .unwrap();
     let later = site.host.clock.time() + jiff::SignedDuration::from_mins(1);
-    other
-        .add(&author("lab", &site.key, 2).encode(&Contents::default(), later).unwrap(), later, 1)
-        .unwrap();
+    other.add(empty(&author("lab", &site.key, 2), later), later, 1).unwrap();
     for given in first.path.ancestors().skip(1).take(3) {
         let source = Source { copy: given.to_owned(), sheet: path.clone() };
         assert_eq!(source.open().unwrap().0.cluster, "prod", "{}", given.display());
@@ -342,7 +357,7 @@ fn daily_copies_are_kept_after_a_clock_that_was_a_year_ahead() {
     let own = author("prod", &Identity::generate(), 1);
     for second in [365 * DAY].into_iter().chain((0..60).map(|quarter| quarter * DAY / 4)) {
         let now = Timestamp::from_second(second).unwrap();
-        directory.add(&own.encode(&Contents::default(), now).unwrap(), now, 12).unwrap();
+        directory.add(empty(&own, now), now, 12).unwrap();
     }
     let written =
         directory.times().unwrap().into_iter().map(|time| directory.written_secs(time) / DAY);
@@ -356,8 +371,10 @@ fn pruning_removes_only_old_copies_and_unfinished_ones() {
     for name in ["notes.tar", ".pvecm-half"] {
         fs::write(directory.0.join(name), "").unwrap();
     }
+    let own = author("prod", &Identity::generate(), 1);
     for second in 1..=12 {
-        directory.add(b"copy", Timestamp::from_second(second).unwrap(), 1).unwrap();
+        let now = Timestamp::from_second(second).unwrap();
+        directory.add(empty(&own, now), now, 1).unwrap();
     }
     assert_eq!(directory.times().unwrap(), (3..=12).collect());
     assert_eq!(["notes.tar", ".pvecm-half"].map(|it| directory.0.join(it).exists()), [true, false]);
@@ -399,4 +416,42 @@ fn only_the_old_machines_lose_their_logins() {
     let merged = restore::authorized_keys(present, copied, &nodes);
     assert_eq!(merged, format!("{present}ssh-rsa AAAAme me@desk\n"));
     assert_eq!(restore::authorized_keys(&merged, copied, &nodes), merged);
+}
+
+#[test]
+fn a_file_that_pmxcfs_refuses_does_not_hold_up_the_others() {
+    let fake = installed();
+    let copy = Site::new().copy();
+    fake.world().history.refused.insert(GUEST.to_owned());
+    let unwritten = write_cluster_files(&fake.host(), "n1", &copy).unwrap();
+    assert_eq!(restore::summary(&unwritten), format!("cannot write /etc/pve/{GUEST}: refused"));
+    let restored = Contents::of_database(&fake.host()).unwrap();
+    assert_eq!(restored.pve_text("priv/storage/pbs.pw"), SECRET);
+    let kept = tempfile::tempdir().unwrap();
+    restore::keep_for_rebuild(&copy, &unwritten, kept.path()).unwrap();
+    let saved = fs::read(kept.path().join("unwritten").join(GUEST)).ok();
+    assert_eq!(saved.as_deref(), copy.pve_file(GUEST));
+
+    // Without that file, the guests would start.
+    let fake = installed();
+    fake.world().history.refused.insert(GUESTS_HELD.to_owned());
+    write_cluster_files(&fake.host(), "n1", &copy).unwrap_err();
+    assert_eq!(Contents::of_database(&fake.host()).unwrap().guests().count(), 0);
+}
+
+#[test]
+fn a_file_beyond_the_limit_is_refused_before_it_is_read() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    file.as_file().set_len(1 << 40).unwrap();
+    let error = SignedCopy::read(file.path()).err().unwrap().to_string();
+    assert!(error.ends_with("no copy has more than 256 MiB"), "{error}");
+}
+
+#[test]
+fn the_files_of_a_released_copy_have_the_digest_in_its_manifest() {
+    let stored = |name| pvecm_compat::stored_path(pvecm_compat::COPY_RELEASES[0], name);
+    let source =
+        Source { copy: stored("outside-copy/copy.tar"), sheet: stored("outside-copy/sheet.txt") };
+    let (manifest, copy) = source.open().unwrap();
+    assert_eq!(copy.digest().unwrap(), manifest.contents_digest);
 }

@@ -14,10 +14,13 @@ use ring::rand::SystemRandom;
 use ring::signature::Ed25519KeyPair;
 
 use super::contents::{Contents, PVE};
+use super::files::{Files as _, LiveFiles};
 use super::format::{Author, Manifest, SignedCopy};
 use super::outside::Disks;
+use super::rehearsal;
 use super::share::{Directory, has_copies, open_mounted};
 use crate::STATE_FOLDER;
+use crate::host::outside_copy::database::with_snapshot;
 use crate::host::outside_copy::record::{Record, Standing, signer_of};
 use crate::host::outside_copy::settings::{record_attempt, settings};
 use crate::ports::{Content, Host};
@@ -38,25 +41,51 @@ pub struct Current {
 /// `copy write`. The agent reads the result from the note.
 pub fn write_now(host: &Host, is_quiet: bool) -> Result<()> {
     let result = write_as_configured(host);
-    if let Ok(Some(settings)) = settings(host) {
-        record_attempt(host, &settings.copy, |attempt| {
-            attempt.status.failure = result.as_ref().err().map(|error| format!("{error:#}"));
-            if let Ok(Current { manifest, weakness, .. }) = &result {
-                attempt.status.written_at = Some(Time(manifest.written_at));
-                attempt.status.signer = Some(manifest.signer.clone());
-                attempt.weakness.clone_from(weakness);
-            }
-        })?;
-    }
+    let Ok(Some(settings)) = settings(host) else {
+        return if is_quiet { Ok(()) } else { result.map(drop) };
+    };
+    let copy = &settings.copy;
+    record_attempt(host, copy, |attempt| {
+        attempt.status.failure = result.as_ref().err().map(|error| format!("{error:#}"));
+        if let Ok(Current { manifest, weakness, .. }) = &result {
+            attempt.status.written_at = Some(Time(manifest.written_at));
+            attempt.status.signer = Some(manifest.signer.clone());
+            attempt.weakness.clone_from(weakness);
+        }
+    })?;
+    let Current { path, manifest, is_new, .. } = match result {
+        Err(_) if is_quiet => return Ok(()),
+        result => result?,
+    };
     if !is_quiet {
-        let Current { path, is_new, .. } = result?;
         println!(
             "{} {}",
             if is_new { "Wrote" } else { "Nothing has changed since" },
             path.display()
         );
+    } else if !rehearsal::is_due(host, copy, is_new) {
+        return Ok(());
+    }
+    let rehearse = || with_files(host, copy, |files| rehearsal::run(&manifest.cluster, &files));
+    match rehearsal::recorded(host, copy, rehearse)? {
+        _ if is_quiet => {}
+        Ok(()) => println!("{}", rehearsal::PASSED),
+        Err(error) => return Err(error.context(rehearsal::FAILED)),
     }
     Ok(())
+}
+
+/// Gives `work` all that a copy has now.
+fn with_files<T>(
+    host: &Host,
+    copy: &OutsideCopy,
+    mut work: impl FnMut(LiveFiles<'_>) -> Result<T>,
+) -> Result<T> {
+    with_snapshot(host, |snapshot| {
+        let mut files = LiveFiles::new(snapshot)?;
+        files.few.add_agent_files(host, Path::new(STATE_FOLDER), copy)?;
+        work(files)
+    })
 }
 
 fn write_as_configured(host: &Host) -> Result<Current> {
@@ -96,7 +125,16 @@ fn ensure_current(host: &Host) -> Result<()> {
 
 pub fn update(host: &Host, copy: &OutsideCopy, record: Option<&Record>) -> Result<Current> {
     ensure_current(host)?;
-    let mut contents = Contents::of_database(host)?;
+    with_files(host, copy, |files| write_to_storage(host, copy, record, files))
+}
+
+fn write_to_storage(
+    host: &Host,
+    copy: &OutsideCopy,
+    record: Option<&Record>,
+    files: LiveFiles<'_>,
+) -> Result<Current> {
+    let contents = &files.few;
     ensure!(
         contents.pve_file(GUESTS_HELD).is_none(),
         "the restore is not finished; the copies go on after `pvecmctl copy release-guests`"
@@ -104,7 +142,6 @@ pub fn update(host: &Host, copy: &OutsideCopy, record: Option<&Record>) -> Resul
     let node = host.machine.hostname();
     let place = place(&contents.pve_text(STORAGES), &copy.storage, &node)?;
     let _stays_mounted = open_mounted(&place)?;
-    contents.add_agent_files(host, Path::new(STATE_FOLDER), copy)?;
     let path = std::fs::canonicalize(&place.path)?;
     let disks = Disks::read(Path::new("/")).context("cannot read this node's mounts")?;
     let weakness = disks.weakness(&place, &path, &contents.members(&node)?);
@@ -115,7 +152,7 @@ pub fn update(host: &Host, copy: &OutsideCopy, record: Option<&Record>) -> Resul
             "{why}, so the copies would be lost with the cluster; choose a storage on another machine or disk"
         );
     }
-    let current = write_if_changed(host, copy, record, contents, Path::new(&place.path))?;
+    let current = write_if_changed(host, copy, record, files, Path::new(&place.path))?;
     Ok(Current { weakness, ..current })
 }
 
@@ -123,13 +160,13 @@ pub fn write_if_changed(
     host: &Host,
     copy: &OutsideCopy,
     record: Option<&Record>,
-    mut contents: Contents,
+    mut files: LiveFiles<'_>,
     storage: &Path,
 ) -> Result<Current> {
     let recipient = copy.recipient.parse();
     let recipient =
         recipient.map_err(|_| anyhow!("the recipient {} has a typing error", copy.recipient))?;
-    let cluster = match contents.config()? {
+    let cluster = match files.few.config()? {
         Some(config) => config.cluster_name.to_string(),
         None => host.machine.hostname(),
     };
@@ -150,9 +187,10 @@ pub fn write_if_changed(
         Directory::create(storage, &format!("{}-{sheet_id}", cluster.replace('/', "_")))?;
     let shown = directory.0.display();
     let newest = directory.newest().with_context(|| format!("cannot list {shown}"))?;
-    let key = signing_key(host, &mut contents, sheet_id, on_sheet, newest.is_some())?;
+    let key = signing_key(host, &mut files.few, sheet_id, on_sheet, newest.is_some())?;
     let author = Author { cluster, recipient, key };
     let now = host.clock.time();
+    let digest = files.digest()?;
     // A damaged copy is not current, so a new one follows.
     if let Some(path) = newest
         && let Ok(SignedCopy { manifest, .. }) = SignedCopy::read(&path)
@@ -162,17 +200,13 @@ pub fn write_if_changed(
             "{} was signed by another cluster; give each cluster its own key",
             path.display()
         );
-        if manifest.contents_digest == contents.digest()
-            && manifest.written_at <= now + CLOCK_TOLERANCE
-        {
+        if manifest.contents_digest == digest && manifest.written_at <= now + CLOCK_TOLERANCE {
             return Ok(Current { path, manifest, is_new: false, weakness: None });
         }
     }
     let keep_daily = copy.keep_daily.unwrap_or(DEFAULT_KEEP_DAILY).try_into()?;
-    let bytes = author.encode(&contents, now)?;
-    let manifest = SignedCopy::decode(&bytes)?.manifest;
-    let path = directory
-        .add(&bytes, now, keep_daily)
+    let (path, manifest) = directory
+        .add(|output| author.write(output, &files, digest, now), now, keep_daily)
         .with_context(|| format!("cannot write to {shown}"))?;
     Ok(Current { path, manifest, is_new: true, weakness: None })
 }

@@ -298,8 +298,8 @@ fn state(facts: &Facts) -> Vec<Line> {
             lines.push(Line::wrong(
                 "changes",
                 format!(
-                    "{why:#}; restore {STATE_FOLDER}/ledger.json from a backup of this host, \
-                     because it prevents old changes from running again"
+                    "{why:#}; run `systemctl restart pvecm-agent`, which replaces a damaged file as soon \
+                     as no change is running"
                 ),
             ));
             return lines;

@@ -50,7 +50,7 @@ pub(super) async fn diagnose(
     let details = Recorder::read_details(host);
     (facts.history, facts.loss_details) = (Some(&history), Some(&details));
     let sightings = old_machines::search(host, state);
-    let held = inspection.are_guests_held.then(|| hold::report(host));
+    let held = inspection.are_guests_held.then(|| hold::ask_for_report(host));
     facts.sightings = Some(&sightings);
     facts.hold = held.as_ref();
     let trials = try_members(host, &facts);

@@ -17,7 +17,12 @@ pub(super) fn line(host: &Host) -> Option<Line> {
     Some(match host.ask(Source::Pmxcfs, Standing::read).ok()?.ok()? {
         Standing::On(settings, _) => {
             let copy = settings.copy;
-            let written = last_attempt(host, &copy).and_then(|attempt| attempt.status.written_at);
+            let status = last_attempt(host, &copy).unwrap_or_default().status;
+            let passed = status.rehearsed_at.filter(|_| status.rehearsal_failure.is_none());
+            let rehearsed = passed.map_or(String::new(), |time| {
+                format!("; restored in a rehearsal at {}", local_time(time.0.as_second()))
+            });
+            let written = status.written_at;
             let newest =
                 written.map_or("this node has written none since its start".to_owned(), |time| {
                     let minutes = Timestamp::now().duration_since(time.0).as_mins();
@@ -28,7 +33,11 @@ pub(super) fn line(host: &Host) -> Option<Line> {
                 });
             Line::fine(
                 WHAT,
-                format!("on {} with the key {}; {newest}", copy.storage, key_name(&copy.recipient)),
+                format!(
+                    "on {} with the key {}; {newest}{rehearsed}",
+                    copy.storage,
+                    key_name(&copy.recipient)
+                ),
             )
         }
         Standing::Left(cluster) => Line::note(

@@ -3,12 +3,17 @@
 use std::io::Write;
 
 use jiff::Timestamp;
+use pvecm_core::pve::history::entries;
 use serde::Serialize;
 
 use super::print::printable;
 use super::selection::Selection;
 use crate::history::local_time;
 use crate::history::store::{Cause, Kind, Store, Version};
+use crate::ports::Content;
+
+/// The table names this many keys or entries of a version.
+const MOST_NAMES: usize = 4;
 
 /// The output format of the list.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -27,14 +32,27 @@ struct Row<'a> {
     path: String,
     cause: &'static str,
     lost: bool,
+    /// The names of the keys or entries that it has changed.
+    changed: Vec<String>,
     #[serde(skip)]
     remark: &'static str,
 }
 
 impl<'a> Row<'a> {
-    fn of(store: &Store, version: &'a Version, lost: bool) -> anyhow::Result<Self> {
-        let existed =
-            store.before(&version.path, version.id)?.is_some_and(|it| it.kind != Kind::Deleted);
+    fn new(store: &Store, version: &'a Version) -> anyhow::Result<Self> {
+        let lost = store.is_lost(version)?;
+        let earlier =
+            store.before(&version.path, version.id)?.filter(|it| it.kind != Kind::Deleted);
+        let existed = earlier.is_some();
+        let content = store.intact_content(version)?;
+        let is_damaged = content.is_none();
+        let earlier = earlier.map(|it| store.intact_content(&it)).transpose()?.flatten();
+        let changed = match (earlier, content) {
+            (Some(Content::File(old)), Some(Content::File(new))) => {
+                entries::changed(&version.path, &old, &new)
+            }
+            _ => Vec::new(),
+        };
         let change = match (version.kind, version.cause) {
             (Kind::Deleted, _) => "deleted",
             (Kind::File | Kind::Directory, Cause::First) => "present",
@@ -54,7 +72,12 @@ impl<'a> Row<'a> {
             path: format!("/etc/pve/{}", version.path),
             cause,
             lost,
-            remark: if lost { " (lost)" } else { remark },
+            changed,
+            remark: match (is_damaged, lost) {
+                (true, _) => " (damaged)",
+                (false, true) => " (lost)",
+                (false, false) => remark,
+            },
         })
     }
 }
@@ -67,21 +90,23 @@ pub(super) fn print(
 ) -> anyhow::Result<()> {
     let store = selection.index.store;
     let versions = &selection.versions;
-    let lost: Vec<i64> =
-        store.losses()?.iter().flat_map(|loss| &loss.versions).map(|it| it.id).collect();
     let (older, shown) = versions.split_at(versions.len().saturating_sub(limit));
-    let rows = shown.iter().map(|version| Row::of(store, version, lost.contains(&version.id)));
+    let rows = shown.iter().map(|version| Row::new(store, version));
     let rows = rows.collect::<anyhow::Result<Vec<_>>>()?;
     if format == Format::Json {
         return Ok(writeln!(out, "{}", serde_json::to_string_pretty(&rows)?)?);
     }
     if let Some(id) = selection.target.guest() {
-        writeln!(out, "The versions of {}:", printable(&selection.index.timeline(id)?.label()))?;
+        writeln!(out, "The versions of {}:", printable(&selection.index.label(id)?))?;
     }
     print_table(out, &rows)?;
     if !older.is_empty() {
         let command = selection.target.command("log");
         writeln!(out, "For the older changes: {command} --limit {}", versions.len())?;
+    }
+    if let Some(until) = store.shortened_until(versions)? {
+        let time = local_time(until);
+        writeln!(out, "The history is full, so it lacks some versions from before {time}.")?;
     }
     Ok(())
 }
@@ -93,11 +118,21 @@ fn print_table(out: &mut dyn Write, rows: &[Row<'_>]) -> std::io::Result<()> {
     let (heading, omitted) =
         if is_narrow { ("PATH IN /etc/pve", "/etc/pve/") } else { ("PATH", "") };
     writeln!(out, "VERSION  {:19}  {:width$}  {:7}  {heading}", "TIME", "NODE", "CHANGE")?;
-    for Row { version, time, node, change, path, remark, .. } in rows {
+    for Row { version, time, node, change, path, remark, changed, .. } in rows {
         let time = local_time(time.as_second());
         let node = node.unwrap_or("-");
         let path = printable(path.strip_prefix(omitted).unwrap_or(path));
-        writeln!(out, "{version:7}  {time}  {node:width$}  {change}  {path}{remark}")?;
+        let names = printable(&names(changed));
+        writeln!(out, "{version:7}  {time}  {node:width$}  {change}  {path}{remark}{names}")?;
     }
     Ok(())
+}
+
+/// The end of a row.
+fn names(changed: &[String]) -> String {
+    match changed.split_at(changed.len().min(MOST_NAMES)) {
+        ([], _) => String::new(),
+        (all, []) => format!("  {}", all.join(", ")),
+        (first, rest) => format!("  {} and {} more", first.join(", "), rest.len()),
+    }
 }

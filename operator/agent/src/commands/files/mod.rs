@@ -1,10 +1,12 @@
 //! `pvecm-agent files`: reads the history of /etc/pve, and restores from it.
 
+mod entry;
 mod log;
 mod moment;
 mod past;
 mod plan;
 pub(super) mod print;
+mod restore;
 mod selection;
 mod target;
 #[cfg(test)]
@@ -13,27 +15,23 @@ mod tests;
 use std::io::{self, IsTerminal as _, Write};
 
 use anyhow::{Context as _, bail, ensure};
-use futures::executor::block_on;
-use pvecm_core::pve::history::guest::Goal;
 use pvecm_core::pve::history::loss::Conflict;
-use pvecm_core::pve::history::paths::Item;
 
 use self::log::Format;
 use self::moment::{Moment, Point};
-use self::plan::{Options, Plan};
+use self::plan::Options;
+use self::restore::Ask;
 use self::selection::Selection;
 use self::target::Target;
 use crate::history::recorder::Recorder;
-use crate::history::restoration::Restoration;
-use crate::history::restore::Applied;
 use crate::history::store::{Cause, Store};
-use crate::history::{HistoryError, restore, settings};
+use crate::history::{self, settings};
 use crate::ports::{Content, Host};
 
 /// The subcommands of `files`.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// List when files changed, and on which node.
+    /// List when files changed, on which node, and in which keys or entries.
     #[command(after_help = "Example: pvecmctl files log 100")]
     Log {
         /// A guest's ID, or a file or directory in /etc/pve [default: everything].
@@ -90,9 +88,6 @@ pub enum Command {
     Status,
 }
 
-/// Asks a question whose default is no.
-type Ask<'a> = &'a mut dyn FnMut(&str) -> anyhow::Result<bool>;
-
 impl Command {
     /// Runs the subcommand. `is_json` says that `--json` was typed.
     pub fn run(mut self, is_json: bool) -> anyhow::Result<()> {
@@ -119,14 +114,8 @@ impl Command {
             Self::Restore { target, moment, options, yes } => {
                 recorded
                     .context("nothing was restored, because the restore could not be undone")?;
-                restore(
-                    host,
-                    out,
-                    &select(target)?,
-                    moment.at(host)?,
-                    options,
-                    (!yes).then_some(ask),
-                )
+                let ask = (!yes).then_some(ask);
+                restore::run(host, out, select(target)?, moment.at(host)?, &options, ask)
             }
             Self::Dismiss { target, yes } => {
                 dismiss(host, out, &select(target)?, (!yes).then_some(ask))
@@ -159,78 +148,6 @@ fn show(out: &mut dyn Write, selection: &Selection<'_>, point: Point) -> anyhow:
     }
 }
 
-fn restore(
-    host: &Host,
-    out: &mut dyn Write,
-    selection: &Selection<'_>,
-    point: Point,
-    options: Options,
-    ask: Option<Ask<'_>>,
-) -> anyhow::Result<()> {
-    let mut plan = Plan::new(host, selection, point, options)?;
-    print::plan(out, &plan)?;
-    if plan.restorations.is_empty() {
-        ensure!(plan.left_alone.is_empty(), "nothing was restored");
-        return Ok(writeln!(out, "Nothing differs.")?);
-    }
-    ensure!(host.pmxcfs.writable(), HistoryError::ReadOnly);
-    if let Some(ask) = ask {
-        ensure!(ask(&format!("Change {} on all nodes?", files(&plan)))?, "nothing was changed");
-    }
-    let before = selection.index.store.newest_id()?;
-    let Applied { refusals, outcomes } = block_on(restore::apply(host, &plan.restorations))?;
-    for outcome in &outcomes {
-        print::outcome(out, &plan.label(outcome.guest), outcome)?;
-    }
-    let is_refused = |id: u32| refusals.iter().any(|refusal| refusal.guest == id);
-    plan.restorations.retain(|it| !it.guest().is_some_and(|(id, _)| is_refused(*id)));
-    if !plan.restorations.is_empty() {
-        let undo = undo(&plan.restorations, before);
-        let hint = undo.map(|command| format!(" To undo that: {command}")).unwrap_or_default();
-        writeln!(out, "Restored {}.{hint}", files(&plan))?;
-    }
-    let mut errors: Vec<String> = refusals.iter().map(ToString::to_string).collect();
-    for (command, error) in outcomes.iter().filter_map(|outcome| outcome.failure.as_ref()) {
-        errors.push(format!(
-            "Proxmox VE has not applied the pending changes of guest {} ({error}); try again with `{}` on {}",
-            command.guest,
-            command.line(),
-            command.node
-        ));
-    }
-    ensure!(errors.is_empty(), print::printable(&errors.join("\n")));
-    Ok(())
-}
-
-fn files(plan: &Plan) -> String {
-    match plan.edits().filter(|edit| edit.wanted != Content::Directory).count() {
-        1 => "1 file".to_owned(),
-        count => format!("{count} files"),
-    }
-}
-
-/// The commands that take a restore back. Each names one guest or file, because a directory may have
-/// later changes by the time that it runs. `None` after a move, which only a migration takes back, and
-/// for damage, which is never restored.
-fn undo(restorations: &[Restoration], before: i64) -> Option<String> {
-    const MOST: usize = 4;
-    let mut commands = Vec::new();
-    for restoration in restorations {
-        let mut files = restoration.edits.iter().filter(|edit| edit.wanted != Content::Directory);
-        let Some(first) = files.clone().next() else { continue };
-        let whole = match restoration.guest() {
-            Some(_) if restoration.replaces_damage() || restoration.moves() => return None,
-            Some((_, Goal::Replace(_))) => " --whole-file",
-            Some(_) | None => "",
-        };
-        let delete =
-            if files.any(|edit| edit.current == Content::Absent) { " --delete" } else { "" };
-        let command = target::command("restore", &Item::of(&first.path));
-        commands.push(format!("{command} --version {before}{delete}{whole}"));
-    }
-    (1..=MOST).contains(&commands.len()).then(|| commands.join("; "))
-}
-
 fn dismiss(
     host: &Host,
     out: &mut dyn Write,
@@ -255,7 +172,7 @@ fn dismiss(
     if let Some(ask) = ask {
         ensure!(ask("Give up these changes?")?, "nothing was changed");
     }
-    restore::dismiss(host, losses.iter().map(|loss| &loss.write.id))?;
+    history::restore::dismiss(host, losses.iter().map(|loss| &loss.write.id))?;
     Ok(writeln!(
         out,
         "They are no longer reported. `{}` still lists them.",

@@ -11,9 +11,10 @@ use pvecm_core::pve::history::guest::{
 use pvecm_core::pve::history::loss::Conflict;
 use pvecm_core::pve::history::paths::{CLUSTER_ID, Item, configured_guest, node_of};
 
+use super::entry::{self, EntryEdits};
 use super::moment::Point;
 use super::past::Doubt;
-use super::selection::{Difference, Selection};
+use super::selection::{Difference, Selection, damage};
 use super::target::{Target, command};
 use crate::history::local_time;
 use crate::history::restoration::{Edit, Request, Restoration};
@@ -26,9 +27,12 @@ const CONF_ADVICE: &str = "/etc/pve/corosync.conf cannot be restored, because a 
 
 const ID_ADVICE: &str = "/etc/pve/cluster-id cannot be restored, because only pmxcfs can write it";
 
-/// The flags that widen a restore.
-#[derive(Debug, Clone, Copy, clap::Args)]
+/// The flags that narrow or widen a restore.
+#[derive(Debug, clap::Args)]
 pub struct Options {
+    /// Only this storage, job or user of the file.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["lost", "whole_file", "as_id"])]
+    pub(super) entry: Option<String>,
     /// Also delete the files that did not exist then.
     #[arg(long)]
     delete: bool,
@@ -51,6 +55,8 @@ pub(super) struct Plan {
     pub warnings: Vec<String>,
     /// What differs too, and why it stays.
     pub left_alone: Vec<String>,
+    /// The flags with which `files restore` takes back the restore of one entry.
+    pub undo_flags: Option<String>,
 }
 
 impl Plan {
@@ -58,7 +64,7 @@ impl Plan {
         host: &Host,
         selection: &Selection<'_>,
         point: Point,
-        options: Options,
+        options: &Options,
     ) -> anyhow::Result<Self> {
         ensure!(selection.target != Target::Path(CONF.to_owned()), CONF_ADVICE);
         ensure!(selection.target != Target::Path(CLUSTER_ID.to_owned()), ID_ADVICE);
@@ -92,10 +98,11 @@ impl Plan {
             survey: None,
             plan: Self::default(),
         };
-        match (options.as_id, point) {
-            (Some(id), _) => planner.add_copy(id)?,
-            (None, Point::Lost) => planner.add_losses()?,
-            (None, _) => planner.add_differences()?,
+        match (options.as_id, &options.entry, point) {
+            (Some(id), ..) => planner.add_copy(id)?,
+            (None, Some(name), _) => planner.add_entry(name)?,
+            (None, None, Point::Lost) => planner.add_losses()?,
+            (None, None, _) => planner.add_differences()?,
         }
         Ok(planner.plan)
     }
@@ -151,6 +158,19 @@ impl Planner<'_> {
             }
         }
         Ok(())
+    }
+
+    fn add_entry(&mut self, name: &str) -> anyhow::Result<()> {
+        let EntryEdits { item, edits, doubt, left, undo_flags } =
+            entry::edits(self.selection, self.point, name, self.deletes)?;
+        if let Some(doubt) = doubt {
+            let explanation = self.explain_doubt(&item, doubt);
+            self.plan.left_alone.push(explanation);
+            return Ok(());
+        }
+        self.plan.left_alone.extend(left);
+        self.plan.undo_flags = Some(undo_flags);
+        self.add(Request { files: edits, ..Request::default() })
     }
 
     /// Says why a creation, a rollback or a restore from a backup is not undone unasked.
@@ -374,8 +394,7 @@ impl Planner<'_> {
 
     fn add_refusal(&mut self, refusal: &Refusal, version: Option<i64>) -> anyhow::Result<()> {
         let index = &self.selection.index;
-        let mut explanation =
-            format!("{} {}", index.timeline(refusal.guest)?.label(), refusal.reason);
+        let mut explanation = format!("{} {}", index.label(refusal.guest)?, refusal.reason);
         if matches!(refusal.reason, Reason::OtherGuest { .. } | Reason::VolumeReused) {
             let free = index.free_id();
             explanation += &match version {
@@ -392,12 +411,16 @@ impl Planner<'_> {
     }
 
     fn explain_doubt(&mut self, item: &Item, doubt: Doubt) -> String {
-        let Doubt::Gap { gap, known } = doubt else {
-            let since = local_time(self.selection.index.coverage.since_secs);
-            return format!(
-                "the earlier version of {item} has expired or was never recorded, because this node's \
-                 history goes back only to {since}"
-            );
+        let (gap, known) = match doubt {
+            Doubt::Gap { gap, known } => (gap, known),
+            Doubt::Damaged(version) => return damage(item, version),
+            Doubt::Expired { since_secs } => {
+                return format!(
+                    "the earlier version of {item} has expired or was never recorded, because this \
+                     node's history of it goes back only to {}",
+                    local_time(since_secs)
+                );
+            }
         };
         let from = local_time(gap.from_secs);
         let to = local_time(gap.to_secs);

@@ -38,7 +38,11 @@ pub(super) fn diff(
     for found in &differences {
         let item = printable(&found.item.to_string());
         match found.doubt {
-            Some(Doubt::Expired) => {
+            Some(Doubt::Damaged(version)) => {
+                writeln!(out, "Version {version} of {item} is damaged on this node's disk.")?;
+                continue;
+            }
+            Some(Doubt::Expired { .. }) => {
                 writeln!(out, "The earlier version of {item} has expired or was never recorded.")?;
                 continue;
             }
@@ -68,6 +72,10 @@ pub(super) fn plan(out: &mut dyn Write, plan: &Plan) -> io::Result<()> {
                 .filter(|(it, _)| is_adjusted && !it.replaces_file)
             {
                 Some((adjustment, (id, _))) => settings(out, &plan.label(*id), adjustment)?,
+                // The administrator has named an entry, and has not asked for its password.
+                None if plan.undo_flags.is_some() && path.starts_with("priv/") => {
+                    writeln!(out, "The secret /etc/pve/{} returns too.", printable(path))?;
+                }
                 None => difference(out, path, ("now", current), ("restored", wanted))?,
             }
         }
@@ -154,6 +162,18 @@ pub(super) fn status(
             let to = local_time(gap.to_secs);
             writeln!(out, "Gap             {from} to {to}")?;
         }
+    }
+    if let Some(secs) = state.emptied_secs {
+        writeln!(out, "Damage          history.db was empty at {}", local_time(secs))?;
+    }
+    if let Some((files, path)) = &state.shortened {
+        let since = local_time(store.shortened_until(&store.versions(path)?)?.unwrap_or(0));
+        let path = printable(path);
+        writeln!(out, "Shortest        /etc/pve/{path} goes back only to {since}")?;
+        writeln!(
+            out,
+            "Shortened files {files}; to keep more, raise `spec.fileHistory.maxSizeMiB`"
+        )?;
     }
     writeln!(out, "Size            {used_kib} KiB in /var/lib/pvecm-agent/history.db")?;
     if let Some(Bounds { max_age_secs, max_size_mib }) = bounds {

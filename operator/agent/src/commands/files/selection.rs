@@ -1,5 +1,6 @@
 //! The versions that a command names, and how they differ from a point in the history.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use anyhow::{bail, ensure};
@@ -8,10 +9,10 @@ use pvecm_core::pve::history::paths::{Item, configured_guest};
 
 use super::moment::Point;
 use super::past::{Cut, Doubt};
-use super::target::Target;
-use crate::history::guests::GuestIndex;
-use crate::history::restoration::{Edit, Request};
-use crate::history::store::{Cause, Kind, Store, Version};
+use super::target::{Target, command};
+use crate::history::guests::{Depth, GuestIndex};
+use crate::history::restoration::Request;
+use crate::history::store::{Cause, Kind, Store, UnfinishedRestore, Version};
 use crate::history::{Loss, local_time};
 use crate::ports::Content;
 
@@ -32,18 +33,24 @@ pub(super) struct Selection<'a> {
     pub target: Target,
     /// The oldest first.
     pub versions: Vec<Version>,
+    /// The restore that this command completes.
+    pub continued: Option<UnfinishedRestore>,
+    last_change: OnceCell<i64>,
 }
 
 impl<'a> Selection<'a> {
     /// Without a target, it has everything.
     pub fn new(store: &'a Store, target: Option<Target>) -> anyhow::Result<Self> {
         let target = target.unwrap_or(Target::Path(String::new()));
-        let mut versions = Vec::new();
-        for path in store.paths()?.iter().filter(|path| target.contains(path)) {
-            versions.extend(store.versions(path)?);
-        }
+        let index = GuestIndex::new(store, Depth::Whole)?;
+        let mut versions = match (&target, target.guest()) {
+            (Target::Path(path), None) => store.below(path)?,
+            (Target::Path(_), Some(id)) => index.versions(id)?,
+            (Target::Guest(id), _) => {
+                [index.versions(*id)?, store.versions(&format!("firewall/{id}.fw"))?].concat()
+            }
+        };
         versions.sort_by_key(|version| version.id);
-        let index = GuestIndex::new(store)?;
         if let (Target::Path(name), true) = (&target, versions.is_empty()) {
             let ids: Vec<_> = index.named(name)?.iter().map(u32::to_string).collect();
             ensure!(ids.is_empty(), "{name} is a guest's name; give its ID, {}", ids.join(" or "));
@@ -52,7 +59,7 @@ impl<'a> Selection<'a> {
             !versions.is_empty(),
             "this node has no version of {target}; `pvecmctl files status` shows how far back its history goes"
         );
-        Ok(Self { index, target, versions })
+        Ok(Self { index, target, versions, continued: None, last_change: OnceCell::new() })
     }
 
     pub fn losses(&self) -> anyhow::Result<Vec<Loss>> {
@@ -81,7 +88,11 @@ impl<'a> Selection<'a> {
     }
 
     /// The ID of the first version of the last change.
-    fn last_change(&self) -> anyhow::Result<i64> {
+    pub fn last_change(&self) -> anyhow::Result<i64> {
+        let continued = self.continued.as_ref().map(|restore| restore.first_version);
+        if let Some(known) = continued.or(self.last_change.get().copied()) {
+            return Ok(known);
+        }
         let edits = self.edits()?;
         let mut batches = edits.chunk_by(|a, b| a.batch == b.batch).rev();
         let only_deletes = |batch: &[&Version]| {
@@ -103,11 +114,11 @@ impl<'a> Selection<'a> {
             }
             first = earlier;
         }
-        Ok(first[0].id)
+        Ok(*self.last_change.get_or_init(|| first[0].id))
     }
 
     /// `None` for the lost writes, which lie at no single point.
-    fn cut(&self, point: Point) -> anyhow::Result<Option<Cut>> {
+    pub fn cut(&self, point: Point) -> anyhow::Result<Option<Cut>> {
         Ok(match point {
             Point::Lost => None,
             Point::Default => Some(Cut::Before(self.last_change()?)),
@@ -139,7 +150,14 @@ impl<'a> Selection<'a> {
         point: Point,
     ) -> anyhow::Result<Option<&'t GuestFile>> {
         if let Some(cut) = self.cut(point)? {
-            return Ok(cut.step(timeline).and_then(|step| step.file.as_ref()));
+            let step = cut.step(timeline);
+            let versions = self.index.versions(timeline.id())?;
+            if let Some(Doubt::Damaged(id)) =
+                self.doubt(cut, &versions, step.map(|it| it.version))?
+            {
+                bail!("{}", damage(&Item::Guest(timeline.id()), id));
+            }
+            return Ok(step.and_then(|step| step.file.as_ref()));
         }
         let lost = self.losses()?.into_iter().filter_map(|loss| loss.guest?.goal.version()).max();
         Ok(lost.and_then(|version| timeline.file_at(version)))
@@ -187,10 +205,7 @@ impl<'a> Selection<'a> {
                 // Another node's history may have had a later version, and has restored it.
                 Item::Guest(id) if deleted.contains(id) && self.is_back(*id)? => {}
                 Item::Guest(id) => found.extend(self.difference_of_guest(*id, cut)?),
-                Item::File(path) => {
-                    let Some((edit, doubt)) = self.difference_of_file(path, cut)? else { continue };
-                    found.push(Difference { item, request: Request::of_file(edit), doubt });
-                }
+                Item::File(path) => found.extend(self.difference_of_file(path, cut)?),
             }
         }
         Ok(found)
@@ -212,16 +227,54 @@ impl<'a> Selection<'a> {
         Ok(self.index.timeline(id)?.present().is_some() && !lacks_rules)
     }
 
-    fn difference_of_file(
+    /// Why the `chosen` one among the versions of a guest or file may not be that of the cut.
+    pub fn doubt(
         &self,
-        path: &str,
         cut: Cut,
-    ) -> rusqlite::Result<Option<(Edit, Option<Doubt>)>> {
+        versions: &[Version],
+        chosen: Option<i64>,
+    ) -> rusqlite::Result<Option<Doubt>> {
+        let GuestIndex { store, coverage, .. } = &self.index;
+        let counts =
+            |it: &&Version| Some(it.id) >= chosen && cut.includes(it.id, it.writing.time_secs);
+        for version in versions.iter().filter(counts) {
+            if store.intact_content(version)?.is_none() {
+                return Ok(Some(Doubt::Damaged(version.id)));
+            }
+        }
+        let since_secs = coverage.since_secs.max(store.shortened_until(versions)?.unwrap_or(0));
+        Ok(cut.doubt(versions, chosen, since_secs, coverage))
+    }
+
+    /// Whether a doubt must be named even if the versions that are left show no difference.
+    fn hides_difference(&self, doubt: Option<Doubt>) -> bool {
+        match doubt {
+            Some(Doubt::Damaged(_)) => true,
+            Some(Doubt::Expired { since_secs }) => since_secs > self.index.coverage.since_secs,
+            Some(Doubt::Gap { .. }) | None => false,
+        }
+    }
+
+    /// Whether the interrupted restore, or anything after it, has written one of these versions.
+    fn is_done(&self, versions: &[Version]) -> bool {
+        let newest = self.continued.as_ref().zip(versions.last());
+        newest.is_some_and(|(restore, version)| version.id > restore.newest_version)
+    }
+
+    fn difference_of_file(&self, path: &str, cut: Cut) -> rusqlite::Result<Option<Difference>> {
         let store = self.index.store;
         let versions = store.versions(path)?;
+        if self.is_done(&versions) {
+            return Ok(None);
+        }
         let then = cut.version(&versions);
-        let doubt = cut.doubt(&versions, then.map(|it| it.id), &self.index.coverage);
-        Ok(store.edit(path, store.content(then)?)?.map(|edit| (edit, doubt)))
+        let doubt = self.doubt(cut, &versions, then.map(|it| it.id))?;
+        let request = if self.hides_difference(doubt) {
+            Some(Request::default())
+        } else {
+            store.edit(path, store.content(then)?)?.map(Request::of_file)
+        };
+        Ok(request.map(|request| Difference { item: Item::of(path), request, doubt }))
     }
 
     /// A directory has the guests that it had then, and those that it has had last.
@@ -240,20 +293,34 @@ impl<'a> Selection<'a> {
         let goal = then.map_or(Goal::Remove, |file| Goal::Restore(file.version));
         let mut request = Request::default();
         let mut doubt = None;
-        if is_selected && differs {
-            request.configuration = Some(self.index.store.content_for(&goal)?);
-            let chosen = step.map(|step| step.version);
-            doubt = cut.doubt(&self.index.versions(id)?, chosen, &self.index.coverage);
+        let versions = self.index.versions(id)?;
+        if is_selected && !self.is_done(&versions) {
+            doubt = self.doubt(cut, &versions, step.map(|step| step.version))?;
+            if differs {
+                request.configuration = Some(self.index.store.content_for(&goal)?);
+            } else if !self.hides_difference(doubt) {
+                doubt = None;
+            }
         }
         let rules = format!("firewall/{id}.fw");
         if self.target.contains(&rules)
-            && let Some((edit, about_rules)) = self.difference_of_file(&rules, cut)?
+            && let Some(of_rules) = self.difference_of_file(&rules, cut)?
         {
-            request.files.push(edit);
-            doubt = doubt.or(about_rules);
+            request.files = of_rules.request.files;
+            doubt = doubt.or(of_rules.doubt);
         }
-        let has_difference = request.configuration.is_some() || !request.files.is_empty();
+        let has_difference =
+            request.configuration.is_some() || !request.files.is_empty() || doubt.is_some();
         request.guest = Some((id, goal));
         Ok(has_difference.then_some(Difference { item: Item::Guest(id), request, doubt }))
     }
+}
+
+/// What to say about a damaged version.
+pub(super) fn damage(item: &Item, version: i64) -> String {
+    format!(
+        "version {version} of {item} is damaged on this node's disk; run the command on another node, or \
+         choose another version from `{}`",
+        command("log", item)
+    )
 }

@@ -1,9 +1,12 @@
+mod damage;
 mod effects;
+mod entries;
 mod gaps;
 mod guests;
 mod lives;
 mod losses;
 mod settings;
+mod size;
 mod tasks;
 
 use clap::Parser;
@@ -52,10 +55,9 @@ fn a_wrong_edit_is_shown_and_undone_and_that_is_undone_too() {
     assert_eq!(refused, format!("{diff}error: nothing was changed"));
     let restored = run(&node, "restore storage.cfg");
     assert_eq!(node.read("storage.cfg"), file("dir: local\n"));
-    assert!(
-        run(&node, "log storage.cfg")
-            .ends_with("n1    changed  /etc/pve/storage.cfg (by a restore)\n")
-    );
+    assert!(run(&node, "log storage.cfg").ends_with(
+        "n1    changed  /etc/pve/storage.cfg (by a restore)  dir:\u{fffd}[2Jwrong, dir:local\n"
+    ));
     let json = run(&node, "log storage.cfg -n 1 -o json");
     let row = &serde_json::from_str::<serde_json::Value>(&json).unwrap()[0];
     let values = ["node", "change", "path", "cause"].map(|key| row[key].as_str().unwrap());

@@ -22,6 +22,7 @@ use super::local::run as run_actions;
 use super::peers;
 use super::peers::EarlyMessages;
 use super::select::{Choice, Released, change_number, newest, select};
+use crate::STATE_FOLDER;
 use crate::api::claim::facts_of;
 use crate::components::env::Env;
 use crate::components::telemetry::spans;
@@ -171,11 +172,28 @@ impl Executor {
                 let missed = released.missed_join(&env.name, env.host.clock.time());
                 self.refusal = missed.map(|why| why.to_string());
                 if self.refusal.is_none() && has_its_inputs(env, &released) {
-                    self.begin(env, ledger_file, *released)?;
+                    self.begin_or_refuse(env, ledger_file, *released)?;
                 }
             }
         }
         Ok(())
+    }
+
+    /// A stage that the ledger cannot store has not begun. The agent says why, and tries again.
+    fn begin_or_refuse(
+        &mut self,
+        env: &Env,
+        ledger_file: &mut LedgerFile,
+        released: Released,
+    ) -> anyhow::Result<()> {
+        match self.begin(env, ledger_file, released) {
+            Err(error) if ledger_file.ledger().pending.is_none() && error.is::<LedgerError>() => {
+                self.refusal = Some(format!("{error:#}; free some space in {STATE_FOLDER}"));
+                self.must_select = true;
+                Ok(())
+            }
+            result => result,
+        }
     }
 
     fn begin(

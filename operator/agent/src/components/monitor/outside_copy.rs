@@ -159,6 +159,10 @@ async fn attempt(host: Host, copy: OutsideCopy, nodes: BTreeSet<String>) -> io::
     }
     // The unit records its own result, unless it hangs or is killed.
     let Err(error) = host.services.start(Unit::Copy).await else { return Ok(()) };
+    let rehearsal = last_attempt(&host, &copy).and_then(|attempt| attempt.rehearsal);
+    if rehearsal.is_some_and(|rehearsal| rehearsal.is_running(host.clock.time())) {
+        return Ok(());
+    }
     let failure = format!("the write to the storage {} has not finished ({error})", copy.storage);
     record_attempt(&host, &copy, |attempt| attempt.status.failure = Some(failure))
 }

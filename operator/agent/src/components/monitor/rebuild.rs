@@ -63,7 +63,7 @@ impl RebuildMonitor {
             self.hold = Repeated::default();
         } else if self.hold.is_due(HOLD_INTERVAL) {
             let host = env.host.clone();
-            self.hold.job.start(&env.host, async move { hold::report(&host) });
+            self.hold.job.start(&env.host, async move { hold::ask_for_report(&host) });
         }
         let members = env.state.corosync.as_ref().map_or(0, |corosync| corosync.members.len());
         let sizes = Some((members, env.config().map_or(0, |config| config.nodes.len())));

@@ -1,14 +1,15 @@
 //! Reads and writes the hold in /etc/pve, and lists the volumes that its guests need.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::net::IpAddr;
+use std::{io, thread};
 
 use pvecm_core::pve::latin1;
+use pvecm_core::pve::outside_copy::held_guests::DamagedList;
 use pvecm_core::pve::outside_copy::hold::{Hold, Write, is_held_file};
 use pvecm_core::pve::outside_copy::inventory::{HoldReport, Listing, NodeVolumes};
 
-use super::database::read_database;
+use super::database::{read_files, with_snapshot};
 use crate::ports::{Content, Host};
 
 /// The hold in these files of /etc/pve.
@@ -24,31 +25,39 @@ pub(crate) fn hold_in<'a>(files: impl Iterator<Item = (&'a str, &'a Content)>) -
             texts.insert(path.to_owned(), text);
         }
     }
-    Hold::new(texts).map_err(|_| {
-        let path = "/etc/pve/pvecm-held-guests.json";
+    Hold::new(texts).map_err(|DamagedList(path)| {
+        let path = format!("/etc/pve/{path}");
         io::Error::other(format!("{path} is damaged; run `pvecmctl files restore {path}`"))
     })
 }
 
 pub(crate) fn read_hold(host: &Host) -> io::Result<Hold> {
-    let files = read_database(host, Hold::reads)?;
+    let files = with_snapshot(host, |snapshot| read_files(snapshot, Hold::reads))?;
     hold_in(files.iter().map(|(path, content)| (path.as_str(), content)))
 }
 
-pub(crate) fn write_all(host: &Host, writes: Vec<Write>) -> io::Result<()> {
-    for (path, text) in writes {
-        let content = match text {
-            Some(text) if is_held_file(path) => Content::File(latin1::encode(&text)),
-            Some(json) => Content::File(json.into()),
-            None => Content::Absent,
-        };
-        match host.history.write_path(path, &content) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound && content == Content::Absent => {
-            }
-            result => result?,
+/// The path of a write, and what it puts there.
+pub(crate) fn content_of((path, text): Write) -> (String, Content) {
+    let content = match text {
+        Some(text) if is_held_file(&path) => Content::File(latin1::encode(&text)),
+        Some(json) => Content::File(json.into()),
+        None => Content::Absent,
+    };
+    (path, content)
+}
+
+/// A file that is missing counts as removed.
+pub(crate) fn write_path(host: &Host, path: &str, content: &Content) -> io::Result<()> {
+    match host.history.write_path(path, content) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound && *content == Content::Absent => {
+            Ok(())
         }
+        result => result,
     }
-    Ok(())
+}
+
+pub(crate) fn write_all(host: &Host, writes: Vec<Write>) -> io::Result<()> {
+    writes.into_iter().map(content_of).try_for_each(|(path, it)| write_path(host, &path, &it))
 }
 
 /// Lists the storages of this node, or over SSH those of the node at an address.
@@ -58,23 +67,40 @@ pub(crate) fn list_volumes(
     node: &str,
     address: Option<IpAddr>,
 ) -> NodeVolumes {
+    let list = |storage: &str| match host.guests.list_volumes(storage, node, address) {
+        Ok(table) => Listing::parse(&table),
+        Err(error) => Listing::Failed(error.to_string()),
+    };
+    let storages = Vec::from_iter(hold.storages_of(node));
     let mut volumes = NodeVolumes::new();
-    for storage in hold.storages_of(node) {
-        let listing = match host.guests.list_volumes(&storage, node, address) {
-            Ok(table) => Listing::parse(&table),
-            Err(error) => Listing::Failed(error.to_string()),
-        };
-        volumes.insert(storage, listing);
+    // A storage that hangs takes half a minute. sshd refuses more than ten logins at once.
+    for some in storages.chunks(6) {
+        thread::scope(|scope| {
+            let threads: Vec<_> = some.iter().map(|it| (it, scope.spawn(|| list(it)))).collect();
+            for (storage, thread) in threads {
+                volumes.extend(thread.join().ok().map(|listing| (storage.clone(), listing)));
+            }
+        });
     }
     volumes
 }
 
-/// What this node says in its status. It may take half a minute for each storage that hangs.
-pub(crate) fn report(host: &Host) -> HoldReport {
+/// What this node says in its status.
+pub(crate) fn report(host: &Host) -> io::Result<HoldReport> {
     let node = host.machine.hostname();
-    let report = read_hold(host)
-        .and_then(|hold| Ok(hold.report(&node, list_volumes(host, &hold, &node, None))?));
-    report.unwrap_or_else(|error| HoldReport {
+    let hold = read_hold(host)?;
+    let mut report = hold.report(&node, list_volumes(host, &hold, &node, None))?;
+    // The status shows only the first ones.
+    report.effects.truncate(64);
+    report.of_node.truncate(64);
+    Ok(report)
+}
+
+/// The same from a process of its own, because all guests' files may exceed the agent's memory.
+pub(crate) fn ask_for_report(host: &Host) -> HoldReport {
+    let node = host.machine.hostname();
+    let json = host.guests.run_on_node("/usr/bin/pvecm-agent copy report-held", &node, None);
+    json.and_then(|json| Ok(serde_json::from_str(&json)?)).unwrap_or_else(|error| HoldReport {
         effects: Vec::new(),
         of_node: vec![format!("The held guests cannot be read: {error}.")],
     })

@@ -1,7 +1,9 @@
 //! The settings of the outside copy and its last attempt, which the agent shares with its commands.
 
 use std::io;
+use std::time::Duration;
 
+use jiff::Timestamp;
 use pvecm_crds::outside_copy::{OutsideCopy, OutsideCopyStatus};
 use serde::{Deserialize, Serialize};
 
@@ -40,6 +42,26 @@ pub(crate) struct Attempt {
     pub status: OutsideCopyStatus,
     /// Why the copies would be lost together with the cluster.
     pub weakness: Option<String>,
+    pub rehearsal: Option<Rehearsal>,
+}
+
+/// A rehearsal that takes longer than this has failed.
+pub(crate) const LONGEST_REHEARSAL: Duration = Duration::from_mins(4);
+
+/// The last rehearsal that has begun. Its result is in the status.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Rehearsal {
+    pub began: Timestamp,
+    /// Changes with an upgrade of pmxcfs or of the agent.
+    pub programs: String,
+    pub has_ended: bool,
+}
+
+impl Rehearsal {
+    pub fn is_running(&self, now: Timestamp) -> bool {
+        !self.has_ended && now.duration_since(self.began).unsigned_abs() < LONGEST_REHEARSAL
+    }
 }
 
 /// The last attempt of this host with these settings.
@@ -68,13 +90,15 @@ pub(crate) fn record_attempt(
     attempt.status.storage.clone_from(&copy.storage);
     attempt.status.recipient.clone_from(&copy.recipient);
     edit(&mut attempt);
-    attempt.status.failure = attempt.status.failure.as_deref().map(pvecm_crds::limited);
+    for text in [&mut attempt.status.failure, &mut attempt.status.rehearsal_failure] {
+        *text = text.as_deref().map(pvecm_crds::limited);
+    }
     host.notes.write_note(Note::Copy, &serde_json::to_vec(&attempt)?)
 }
 
-/// Why the copies that this host writes are not outside the cluster.
-pub(crate) fn weakness(host: &Host) -> Option<String> {
-    last_attempt(host, &settings(host).ok()??.copy)?.weakness
+/// The last attempt of this host with its present settings.
+pub(crate) fn present_attempt(host: &Host) -> Option<Attempt> {
+    last_attempt(host, &settings(host).ok()??.copy)
 }
 
 /// Why this host writes no copy, although it should.

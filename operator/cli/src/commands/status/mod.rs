@@ -118,8 +118,7 @@ async fn show(args: &Args, client: &Client, cluster: PveCluster) -> anyhow::Resu
 async fn copy_summary(client: &Client, cluster: &PveCluster) -> Option<String> {
     let snapshot = live::snapshot(client, &cluster.namespace()?, &cluster.name_any()).await.ok()?;
     let now = Timestamp::now();
-    CopyReports::of(&snapshot)
-        .summary(|attempt| Some(problems::span(attempt.written_at.as_ref()?, now)))
+    CopyReports::of(&snapshot).summary(|time| problems::span(time, now))
 }
 
 async fn list(client: &Client, clusters: &[PveCluster], format: Format) -> anyhow::Result<Verdict> {

@@ -75,6 +75,13 @@ fn outside_copy(snapshot: &ClusterSnapshot) -> Markup {
     let content = html! {
         p { "Written to " (plain(&report.storage)) " " (ago(Some(written))) "." }
         p { "It needs the recovery sheet with the key " (key_name(&report.recipient)) "." }
+        @if report.rehearsal_failure.is_some() {
+            p { (State::new(Tone::Warning, "It does not restore completely").inline()) }
+        } @else if let Some(time) = &report.rehearsed_at {
+            p { "Restored in a rehearsal " (ago(Some(time))) "." }
+        } @else {
+            p { "Its restore is not rehearsed yet." }
+        }
         @if report.failure.is_some() {
             (State::new(Tone::Warning, "It may lack later changes").inline())
         } @else {

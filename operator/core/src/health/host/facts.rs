@@ -185,6 +185,8 @@ pub struct Inspection {
     pub is_authkey_unreadable: bool,
     /// Why this host's last attempt at the outside copy has failed.
     pub copy_failure: Option<String>,
+    /// Why this host's last rehearsal of a restore has failed.
+    pub rehearsal_failure: Option<String>,
     /// Why the copies that this host writes would be lost together with the cluster.
     pub copy_weakness: Option<String>,
     /// The paths of the recovery sheets in root's home directory.

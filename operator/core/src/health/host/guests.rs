@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::facts::{HostFacts, Unreadable};
+use crate::pve::guest_needs::GuestReport;
 use crate::reason::code::Code;
 use crate::reason::{Means, STEP};
 use crate::situation::problem::{Problem, Subject, listed};
@@ -12,7 +13,8 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     if !facts.has_current_files() {
         return Vec::new();
     }
-    let found = [runs_twice(facts), without_configuration(facts), unreached(facts)];
+    let found =
+        [runs_twice(facts), without_configuration(facts), unreached(facts), too_many(facts)];
     let unchecked = facts.inspection.unreadable.iter().map(|source| unchecked(facts, *source));
     found.into_iter().flatten().chain(unchecked).chain(stale_references(facts)).collect()
 }
@@ -139,5 +141,20 @@ fn unreached(facts: &HostFacts<'_>) -> Option<Problem> {
             "{cause}. Then remove {resource} from HA in the web interface, without purging it. Add it \
              again with the same settings once `ha-manager status` no longer lists it"
         )),
+    })
+}
+
+/// A standalone host counts the guests of all directories in its database, as after a restore.
+fn too_many(facts: &HostFacts<'_>) -> Option<Problem> {
+    const MOST: usize = GuestReport::MOST_GUESTS;
+    let inventory = facts.state.inventory.as_ref().filter(|_| facts.node().is_some())?;
+    (inventory.guests.len() > MOST).then(|| {
+        let headline = format!("{} has more than {MOST} guests", facts.name());
+        let evidence =
+            "Its status has room for no more, so `whatif` and a maintenance do not know them.";
+        let problem = facts.problem(Code::TooManyGuests, headline);
+        problem
+            .because(evidence)
+            .then(format!("migrate some guests from {} to other nodes", facts.name()))
     })
 }

@@ -1,7 +1,8 @@
-//! Databases that diverge, the writes that their merge has lost, deleted directories, and a history that has stopped.
+//! Databases that diverge, the writes that their merge has lost, deleted directories, and damage to what the agent stores.
 
 use super::facts::HostFacts;
 use crate::conf::quorum::is_quorate;
+use crate::pve::history::Shortened;
 use crate::pve::history::loss::{Deletion, DeletionKind, LossDetails, LostWrite, Removal};
 use crate::reason::code::Code;
 use crate::situation::problem::{Problem, Subject, listed};
@@ -12,6 +13,7 @@ const LONGEST_HEADLINE: usize = 160;
 pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
     let mut found = Vec::from_iter(forced_quorum(facts));
     found.extend(deleted_log(facts));
+    found.extend(lost_state(facts));
     let Some(history) = facts.history else { return found };
     let deletion = facts.loss_details.and_then(|details| details.deletion.as_ref());
     found.extend(deletion.map(|deletion| deleted_files(facts, deletion)));
@@ -28,7 +30,38 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
             format!("It records no change, and finds no lost write. The agent says: {failure}.");
         found.push(problem.because(evidence).then_run("pvecm-agent files status"));
     }
+    found.extend(history.shortened.as_ref().map(|why| shortened(facts, why)));
     found
+}
+
+fn shortened(facts: &HostFacts<'_>, why: &Shortened) -> Problem {
+    let headline =
+        format!("The history of /etc/pve on {} is shorter than its period", facts.name());
+    let evidence = match why {
+        Shortened::Full { files: 1, shortest } => format!(
+            "It has reached `spec.fileHistory.maxSizeMiB`, so /etc/pve/{shortest} has lost its oldest \
+             versions. The other files have lost none."
+        ),
+        Shortened::Full { files, .. } => format!(
+            "It has reached `spec.fileHistory.maxSizeMiB`, so the {files} busiest files have lost their \
+             oldest versions."
+        ),
+        Shortened::Emptied(time) => {
+            format!("Its file was empty at {time}, so the earlier versions are lost on this node.")
+        }
+    };
+    let problem = facts.problem(Code::HistoryShortened, headline);
+    problem.because(evidence).then_run("pvecm-agent files status")
+}
+
+fn lost_state(facts: &HostFacts<'_>) -> Option<Problem> {
+    facts.ledger.is_incomplete.then(|| {
+        let headline = format!("The agent on {} has lost its state file", facts.name());
+        let evidence = "ledger.json was damaged. The agent still records the history of /etc/pve. It \
+                        changes nothing until its server says that no change is running.";
+        let problem = facts.problem(Code::AgentStateLost, headline);
+        problem.because(evidence).then_run("pvecm-agent doctor")
+    })
 }
 
 /// pmxcfs holds no lock on its database, so another program believes that the log is its own.

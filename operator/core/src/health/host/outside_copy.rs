@@ -1,4 +1,4 @@
-//! An outside copy that is falling behind or is not outside, its sheet on a node, and guests that wait after its restore.
+//! An outside copy that is falling behind, does not restore or is not outside, its sheet on a node, and guests that wait after its restore.
 
 use super::facts::HostFacts;
 use crate::reason::STEP;
@@ -16,6 +16,16 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
         let evidence = format!("The newest copy may be too old. The agent says: {failure}.");
         let problem = facts.problem(Code::OutsideCopyFailed, headline).because(evidence);
         let next = format!("correct that, and run `pvecm-agent copy write` on {}", facts.name());
+        found.push(problem.then(next));
+    }
+    if let Some(failure) = &facts.inspection.rehearsal_failure {
+        let headline = "The outside copy does not restore completely".to_owned();
+        let evidence = format!("{} has rehearsed the restore, and says: {failure}.", facts.name());
+        let problem = facts.problem(Code::CopyRehearsalFailed, headline).because(evidence);
+        let next = format!(
+            "correct that or upgrade the agent, and run `pvecm-agent copy write` on {}",
+            facts.name()
+        );
         found.push(problem.then(next));
     }
     if let Some(weakness) = &facts.inspection.copy_weakness {

@@ -29,7 +29,11 @@ pub const KEPT_ANSWERS: usize = 32;
 /// The agent's persistent state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts about one host")]
 pub struct Ledger {
+    /// It replaces a damaged file, so it may lack a stage that has begun, and a pause.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_incomplete: bool,
     /// The highest change number that this host has ever accepted.
     pub highest: ChangeNumber,
     /// Digest of that change's plan.

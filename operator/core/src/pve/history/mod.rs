@@ -2,9 +2,11 @@
 //!
 //! [`lineage`] finds out that a merge has dropped this host's database, [`loss`] says what can be
 //! done about each lost write, [`guest`] what may be done to a guest, and [`paths`] which files matter.
-//! `effects` says what Proxmox VE does after the restore of another file.
+//! `effects` says what Proxmox VE does after the restore of another file, and [`entries`] what a version
+//! has changed in one.
 
 pub mod effects;
+pub mod entries;
 pub mod guest;
 pub mod lineage;
 pub mod loss;
@@ -22,8 +24,24 @@ pub struct HistoryReport {
     pub lost: Vec<LostWrite>,
     /// Why the history records nothing although it is switched on.
     pub failure: Option<String>,
+    /// Why the history lacks versions that are younger than its period.
+    pub shortened: Option<Shortened>,
     /// The database, while it follows no quorate cluster.
     pub database: Option<IdleDatabase>,
+}
+
+/// Why a history is shorter than its period.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Shortened {
+    /// It has reached its size.
+    Full {
+        /// The number of files that have lost versions.
+        files: u64,
+        /// The one whose history is the shortest.
+        shortest: String,
+    },
+    /// Its file was empty at this local time.
+    Emptied(String),
 }
 
 /// A database that gets no writes from a cluster. It will meet the others with these figures.

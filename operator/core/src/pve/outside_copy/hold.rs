@@ -3,22 +3,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
-
 use super::backup_job::{self, BackupJob};
+use super::held_guests::{DamagedList, HeldList, is_part_of_list};
 use super::storage::STORAGES;
 use crate::pve::guest_config::GuestConfig;
 use crate::pve::guest_import::listed;
 use crate::pve::history::effects::effects;
-use crate::pve::history::guest::is_same_guest;
 use crate::pve::history::paths::{configured_guest, node_of};
 use crate::pve::schema;
 use crate::pve::sections::{Section, sections};
 
 /// While this file exists, pve-guests is skipped; its drop-in names the file too. It has the HA resources.
 pub const GUESTS_HELD: &str = "pvecm-guests-held";
-/// The stored form of [`HeldGuests`]. A hold of version 0.2.0 has none.
-pub const HELD_GUESTS: &str = "pvecm-held-guests.json";
 
 /// A file that makes Proxmox VE act.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,21 +40,6 @@ pub fn is_held_file(path: &str) -> bool {
     HELD_FILES.iter().any(|file| file.path == path || file.held == path)
 }
 
-/// The guests at the time of the restore.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HeldGuests {
-    /// The lines of each configuration that tell it from a later guest with the same ID.
-    marks: BTreeMap<u32, Marks>,
-    pub released: BTreeSet<u32>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Marks {
-    is_container: bool,
-    lines: String,
-}
-
 /// A guest's present configuration.
 #[derive(Debug)]
 pub(super) struct Guest<'a> {
@@ -68,8 +49,14 @@ pub(super) struct Guest<'a> {
     pub config: GuestConfig,
 }
 
+/// The guests that stay held, each with its node.
+type Staying<'a> = BTreeMap<u32, &'a str>;
+
+/// The entries of a file by their IDs.
+type Entries<'a> = BTreeMap<&'a str, Section<'a>>;
+
 /// A file's new text. `None` removes it.
-pub type Write = (&'static str, Option<String>);
+pub type Write = (String, Option<String>);
 
 /// What the release of some guests does.
 #[derive(Debug, Default)]
@@ -86,21 +73,21 @@ pub struct Release {
 #[derive(Debug, Default)]
 pub struct Hold {
     files: BTreeMap<String, String>,
-    guests: HeldGuests,
+    list: HeldList,
 }
 
 impl Hold {
     /// Whether a hold needs this file.
     pub fn reads(path: &str) -> bool {
         configured_guest(path).is_some()
-            || [STORAGES, HELD_GUESTS].contains(&path)
+            || path == STORAGES
+            || is_part_of_list(path)
             || is_held_file(path)
     }
 
     /// Fails if the list of the held guests is damaged.
-    pub fn new(files: BTreeMap<String, String>) -> serde_json::Result<Self> {
-        let guests = files.get(HELD_GUESTS).map(|text| serde_json::from_str(text)).transpose()?;
-        Ok(Self { files, guests: guests.unwrap_or_default() })
+    pub fn new(files: BTreeMap<String, String>) -> Result<Self, DamagedList> {
+        Ok(Self { list: HeldList::read(&files)?, files })
     }
 
     /// An agent of version 0.2.0 releases only the HA resources, so any of the files counts.
@@ -124,7 +111,7 @@ impl Hold {
     }
 
     pub(super) fn held_guests(&self) -> impl Iterator<Item = Guest<'_>> {
-        self.guests().filter(|guest| !self.guests.released.contains(&guest.id))
+        self.guests().filter(|guest| !self.list.is_released(guest.id))
     }
 
     /// The IDs of all guests that are still held.
@@ -136,7 +123,8 @@ impl Hold {
     /// HA's guests are left out, because a start would change their requested state.
     pub fn to_start_on(&self, node: &str) -> Vec<(u32, bool)> {
         let of_ha = self.guests_of_ha();
-        let is_released = |id| !self.is_active() || self.guests.released.contains(&id);
+        let is_active = self.is_active();
+        let is_released = |id| !is_active || self.list.is_released(id);
         self.guests()
             .filter(|it| it.node == node && is_released(it.id) && !of_ha.contains(&it.id))
             .filter(|it| it.config.starts_at_boot())
@@ -154,46 +142,42 @@ impl Hold {
 
     /// Whether the ID has passed to another guest since the restore.
     pub(super) fn is_replaced(&self, guest: &Guest<'_>) -> bool {
-        self.guests.marks.get(&guest.id).is_some_and(|marks| {
-            let restored = GuestConfig::new(marks.lines.as_bytes());
-            let present = GuestConfig::new(guest.config.identifying_lines().as_bytes());
-            marks.is_container != guest.is_container || !is_same_guest(&restored, &present)
-        })
+        self.list.is_replaced(guest)
     }
 
-    /// The held HA group of a guest.
-    pub(super) fn group_of(&self, id: u32) -> Option<&str> {
-        sections(self.text(GUESTS_HELD)).find(|it| guest_of(it) == Some(id))?.value("group")
+    /// The held HA group of each guest that has one.
+    pub(super) fn groups(&self) -> BTreeMap<u32, &str> {
+        let resources = sections(self.text(GUESTS_HELD));
+        resources.filter_map(|it| Some((guest_of(&it)?, it.value("group")?))).collect()
     }
 
-    /// The other nodes that the held replication jobs of a guest name.
-    pub(super) fn replica_nodes(&self, guest: &Guest<'_>) -> BTreeSet<&str> {
-        let jobs =
-            sections(self.text(REPLICATION.held)).filter(|it| guest_of(it) == Some(guest.id));
-        let nodes = jobs.flat_map(|job| [job.value("target"), job.value("source")]).flatten();
-        nodes.filter(|node| *node != guest.node).collect()
+    /// The nodes that the held replication jobs of each guest name.
+    pub(super) fn replication_nodes(&self) -> BTreeMap<u32, BTreeSet<&str>> {
+        let mut nodes: BTreeMap<u32, BTreeSet<&str>> = BTreeMap::new();
+        for job in sections(self.text(REPLICATION.held)) {
+            let Some(guest) = guest_of(&job) else { continue };
+            let named = [job.value("target"), job.value("source")];
+            nodes.entry(guest).or_default().extend(named.into_iter().flatten());
+        }
+        nodes
     }
 
     /// The writes that hold everything in these files of a copy. They come before any guest is restored.
     pub fn begin(&self) -> serde_json::Result<Vec<Write>> {
-        let mut guests = HeldGuests::default();
-        for Guest { id, is_container, config, .. } in self.guests() {
-            guests.marks.insert(id, Marks { is_container, lines: config.identifying_lines() });
-        }
-        let mut writes = vec![(GUESTS_HELD, Some(self.text(RESOURCES.path).to_owned()))];
-        writes.push((HELD_GUESTS, Some(serde_json::to_string(&guests)?)));
+        let mut writes = vec![(GUESTS_HELD.to_owned(), Some(self.text(RESOURCES.path).to_owned()))];
         for file in HELD_FILES.into_iter().filter(|file| *file != RESOURCES) {
-            writes.push((file.held, self.files.get(file.path).cloned()));
+            writes.push((file.held.to_owned(), self.files.get(file.path).cloned()));
             // A job of the new installation would prune the restored guests' backups too.
-            writes.push((file.path, None));
+            writes.push((file.path.to_owned(), None));
         }
+        writes.extend(HeldList::first_writes(self.guests())?);
         Ok(writes)
     }
 
     /// Gives back the entries that concern no guest which stays held.
     pub fn release(&self, ids: &BTreeSet<u32>) -> serde_json::Result<Release> {
-        let staying: Vec<Guest<'_>> =
-            self.held_guests().filter(|it| !ids.contains(&it.id)).collect();
+        let staying = self.held_guests().filter(|it| !ids.contains(&it.id));
+        let staying: Staying<'_> = staying.map(|it| (it.id, it.node)).collect();
         let existing: BTreeSet<u32> = self.guests().map(|guest| guest.id).collect();
         let mut release = Release::default();
         let mut remainders = Vec::new();
@@ -208,19 +192,20 @@ impl Hold {
                 if file != GROUPS {
                     release.effects.extend(effects(file.path, present, &merged));
                 }
-                release.writes.push((file.path, Some(merged)));
+                release.writes.push((file.path.to_owned(), Some(merged)));
             }
             if self.files.contains_key(file.held) {
-                remainders.push((file.held, (!staying.is_empty()).then_some(remainder)));
+                remainders.push((file.held.to_owned(), (!staying.is_empty()).then_some(remainder)));
             }
         }
-        let mut guests = self.guests.clone();
-        guests.released.extend(ids);
-        let guests = (!staying.is_empty()).then(|| serde_json::to_string(&guests)).transpose()?;
         // Guests start at boot once that file is gone.
-        remainders.sort_by_key(|(path, _)| *path == GUESTS_HELD);
+        remainders.sort_by_key(|(path, _)| path == GUESTS_HELD);
         release.writes.extend(remainders);
-        release.writes.push((HELD_GUESTS, guests));
+        if staying.is_empty() {
+            release.writes.extend(self.list.removals());
+        } else {
+            release.writes.push(self.list.with_released(ids)?);
+        }
         Ok(release)
     }
 
@@ -228,28 +213,30 @@ impl Hold {
     fn split_sections(
         &self,
         file: HeldFile,
-        staying: &[Guest<'_>],
+        staying: &Staying<'_>,
         existing: &BTreeSet<u32>,
         remarks: &mut Vec<String>,
     ) -> (String, String) {
         let mut merged = self.text(file.path).to_owned();
         let mut remainder = String::new();
-        let present: Vec<Section<'_>> = sections(self.text(file.path)).collect();
+        let present: Entries<'_> = sections(self.text(file.path)).map(|it| (it.name, it)).collect();
+        let groups = self.groups();
         let earlier_remarks = remarks.len();
         for entry in sections(self.text(file.held)) {
             let id = free_id(&entry, &present, file);
             // An interrupted release has written it already.
-            if present.iter().any(|other| other.name == id && has_same_values(other, &entry)) {
+            if present.get(id.as_str()).is_some_and(|other| has_same_values(other, &entry)) {
                 continue;
             }
             let name = format!("entry `{}: {}` of {}", entry.kind, entry.name, file.path);
             let own = guest_of(&entry).filter(|_| file == RESOURCES || file == REPLICATION);
-            let concerns = |guest: &&Guest<'_>| match file {
-                JOBS => backs_up(&entry, guest),
-                GROUPS => self.group_of(guest.id) == Some(entry.name),
-                _ => own.is_none_or(|id| id == guest.id),
+            let ids = staying.keys().copied();
+            let waiting: BTreeSet<u32> = match (file, own) {
+                (JOBS, _) => backed_up(&entry, staying),
+                (GROUPS, _) => ids.filter(|id| groups.get(id) == Some(&entry.name)).collect(),
+                (_, Some(id)) => staying.get(&id).map(|_| id).into_iter().collect(),
+                (_, None) => ids.collect(),
             };
-            let waiting: BTreeSet<u32> = staying.iter().filter(concerns).map(|it| it.id).collect();
             if !waiting.is_empty() {
                 append(&mut remainder, &entry, entry.name);
             }
@@ -261,7 +248,7 @@ impl Hold {
                 remarks.push(format!("{name} stays held with guest {guest}"));
             } else if let Some(id) = own.filter(|id| !existing.contains(id)) {
                 remarks.push(format!("{name} is dropped, because guest {id} no longer exists"));
-            } else if present.iter().any(|other| other.name == id) {
+            } else if present.contains_key(id.as_str()) {
                 remarks.push(format!("{name} is dropped, because it was defined again"));
             } else {
                 if id != entry.name {
@@ -300,7 +287,7 @@ impl Hold {
     }
 
     /// The old form of backup jobs waits for the last guest.
-    fn split_crontab(&self, staying: &[Guest<'_>], remarks: &mut Vec<String>) -> (String, String) {
+    fn split_crontab(&self, staying: &Staying<'_>, remarks: &mut Vec<String>) -> (String, String) {
         let present = self.text(CRON.path);
         let held = self.text(CRON.held);
         let is_job = |line: &&str| !line.starts_with('#') && line.contains("vzdump");
@@ -322,13 +309,13 @@ impl Hold {
 }
 
 /// The ID with which an entry returns. Only that of a job in jobs.cfg is arbitrary.
-fn free_id(entry: &Section<'_>, present: &[Section<'_>], file: HeldFile) -> String {
+fn free_id(entry: &Section<'_>, present: &Entries<'_>, file: HeldFile) -> String {
     let mut id = entry.name.to_owned();
     let is_same = |other: &Section<'_>| {
         has_same_values(other, entry)
             || BackupJob::new(entry).is_some_and(|job| job.left_out_by(other).is_some())
     };
-    while file == JOBS && present.iter().any(|it| it.name == id && !is_same(it)) {
+    while file == JOBS && present.get(id.as_str()).is_some_and(|it| !is_same(it)) {
         id.push_str("-restored");
     }
     id
@@ -347,14 +334,20 @@ fn guest_of(entry: &Section<'_>) -> Option<u32> {
 }
 
 /// A job for a pool counts for every guest. So does a job that may choose its guests in an unknown way.
-fn backs_up(job: &Section<'_>, guest: &Guest<'_>) -> bool {
+fn backed_up(job: &Section<'_>, guests: &Staying<'_>) -> BTreeSet<u32> {
     if schema::JOBS.unknown_in(job).is_some() {
-        return true;
+        return guests.keys().copied().collect();
     }
-    let lists = |key| job.value(key).map(|_| backup_job::ids(job, key).contains(&guest.id));
-    job.kind == "vzdump"
-        && job.value("node").is_none_or(|node| node == guest.node)
-        && lists("vmid").unwrap_or(lists("exclude") != Some(true))
+    let list = |key| job.value(key).map(|_| backup_job::ids(job, key));
+    let chosen = list("vmid");
+    let excluded = list("exclude").unwrap_or_default();
+    let only_on = job.value("node");
+    let backs_up = |id: &u32, node: &str| {
+        job.kind == "vzdump"
+            && only_on.is_none_or(|it| it == node)
+            && chosen.as_ref().map_or(!excluded.contains(id), |ids| ids.contains(id))
+    };
+    guests.iter().filter(|(id, node)| backs_up(id, node)).map(|(id, _)| *id).collect()
 }
 
 /// Proxmox VE ends a section only at an empty line.

@@ -3,6 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
+
+use super::guest_backup;
 use super::hold::{Guest, Hold};
 use super::storage::STORAGES;
 use crate::pve::guest_import::listed;
@@ -15,8 +18,8 @@ const SIZE_TOLERANCE: u64 = 64 << 20;
 
 /// The first line of `pvesm list`.
 const COLUMNS: [&str; 5] = ["Volid", "Format", "Type", "Size", "VMID"];
-/// The types of content that no start of a guest needs.
-const OTHER_CONTENT: &str = "backup import none vztmpl";
+/// The types of content that neither a start of a guest nor its restore needs.
+const OTHER_CONTENT: &str = "import none vztmpl";
 
 /// The volumes of a storage, each with its size if that is exact, or why it cannot be listed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,6 +62,30 @@ fn listed_volume(columns: &[&str]) -> Option<(String, Option<u64>)> {
 /// The listings of one node, by storage.
 pub type NodeVolumes = BTreeMap<String, Listing>;
 
+/// A node's listings, with the size of each volume by its storage and name.
+struct Indexed<'a> {
+    listings: &'a NodeVolumes,
+    sizes: BTreeMap<(&'a str, &'a str), Option<u64>>,
+}
+
+impl<'a> Indexed<'a> {
+    fn new(listings: &'a NodeVolumes) -> Self {
+        let mut sizes = BTreeMap::new();
+        for listing in listings.values() {
+            if let Listing::Volumes(volumes) = listing {
+                sizes.extend(volumes.iter().map(|(name, size)| (storage_and_name(name), *size)));
+            }
+        }
+        Self { listings, sizes }
+    }
+
+    fn may_have(&self, volume: &str) -> bool {
+        let key = storage_and_name(volume);
+        self.sizes.contains_key(&key)
+            || matches!(self.listings.get(key.0), Some(Listing::Failed(_)))
+    }
+}
+
 /// What the listings say about the held guests.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Inventory {
@@ -95,7 +122,7 @@ impl Inventory {
 }
 
 /// What one node says in its status while guests are held.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HoldReport {
     /// What a release of all guests would start.
     pub effects: Vec<String>,
@@ -104,14 +131,13 @@ pub struct HoldReport {
 }
 
 impl Hold {
-    /// The storages on which a node may have something that a guest needs.
+    /// The storages on which a node may have something that a guest needs, or its backups.
     pub fn storages_of(&self, node: &str) -> BTreeSet<String> {
         // Proxmox VE has `local` even if the file lacks it.
         let mut found = BTreeSet::from(["local".to_owned()]);
         for storage in sections(self.text(STORAGES)) {
             let content = storage.value("content").unwrap_or("images");
-            let is_relevant = storage.kind != "pbs"
-                && content.split(',').any(|it| !is_among(it.trim(), OTHER_CONTENT));
+            let is_relevant = content.split(',').any(|it| !is_among(it.trim(), OTHER_CONTENT));
             if is_relevant && storage.is_of(node) {
                 found.insert(storage.name.to_owned());
             } else {
@@ -125,22 +151,27 @@ impl Hold {
     /// in `anyway` count as ready.
     pub fn inventory(&self, nodes: &BTreeMap<String, NodeVolumes>, anyway: &[u32]) -> Inventory {
         let mut inventory = Inventory { unnamed: self.unnamed(nodes), ..Inventory::default() };
+        let nodes: BTreeMap<&str, Indexed<'_>> =
+            nodes.iter().map(|(node, volumes)| (node.as_str(), Indexed::new(volumes))).collect();
+        let replicated = self.replication_nodes();
         for guest in self.held_guests() {
             let obstacles = match nodes.get(guest.node) {
                 _ if anyway.contains(&guest.id) => Vec::new(),
                 Some(volumes) => {
-                    [self.obstacles(&guest, volumes), self.replicas(&guest, nodes)].concat()
+                    [replicas(&guest, &replicated, &nodes), self.obstacles(&guest, volumes)]
+                        .concat()
                 }
                 None => vec![format!("its node {} is not in the cluster", guest.node)],
             };
             inventory.add(guest.id, &obstacles);
         }
         // Proxmox VE 9 converts a group once. A second conversion would drop the first guests from its rule.
+        let groups = self.groups();
         let held_groups: BTreeMap<&str, u32> =
-            inventory.obstacles.keys().filter_map(|id| Some((self.group_of(*id)?, *id))).collect();
+            inventory.obstacles.keys().filter_map(|id| Some((*groups.get(id)?, *id))).collect();
         for id in inventory.ready.clone().into_iter().filter(|id| !anyway.contains(id)) {
             if let Some((group, other)) =
-                self.group_of(id).and_then(|it| held_groups.get_key_value(it))
+                groups.get(&id).and_then(|it| held_groups.get_key_value(it))
             {
                 inventory.ready.remove(&id);
                 inventory
@@ -171,9 +202,11 @@ impl Hold {
     /// The report of a node that has listed only its own storages.
     pub fn report(&self, node: &str, volumes: NodeVolumes) -> serde_json::Result<HoldReport> {
         let mut inventory = Inventory::default();
+        let indexed = Indexed::new(&volumes);
+        let replicated = self.replication_nodes();
         for guest in self.held_guests().filter(|guest| guest.node == node) {
-            let replicas = self.replicas(&guest, &BTreeMap::new());
-            inventory.add(guest.id, &[self.obstacles(&guest, &volumes), replicas].concat());
+            let replicas = replicas(&guest, &replicated, &BTreeMap::new());
+            inventory.add(guest.id, &[replicas, self.obstacles(&guest, &indexed)].concat());
         }
         inventory.unnamed = self.unnamed(&[(node.to_owned(), volumes)].into());
         let all = self.held_ids();
@@ -182,7 +215,7 @@ impl Hold {
         Ok(HoldReport { effects, of_node: inventory.sentences() })
     }
 
-    fn obstacles(&self, guest: &Guest<'_>, volumes: &NodeVolumes) -> Vec<String> {
+    fn obstacles(&self, guest: &Guest<'_>, volumes: &Indexed<'_>) -> Vec<String> {
         let mut found = Vec::new();
         if self.is_replaced(guest) {
             found.push("it is another guest than the one that had this ID in the copy".to_owned());
@@ -194,56 +227,34 @@ impl Hold {
             found.push(format!("it has {}, which may name a volume", Unknown::Key(key)));
         }
         let node = guest.node;
+        let disks = guest.config.disks();
+        let mut lacks_disk = false;
         for (volume, size) in guest.config.needed_volumes() {
-            let storage = storage_and_name(volume).0;
-            let obstacle = match volumes.get(storage) {
-                None => format!("{node} has no storage {storage} for {volume}"),
-                Some(Listing::Failed(why)) => format!("{node} cannot list {storage} ({why})"),
-                Some(Listing::Volumes(present)) => {
-                    let is_it =
-                        |other: &String| storage_and_name(other) == storage_and_name(volume);
-                    match present.iter().find(|(other, _)| is_it(other)) {
-                        None => format!("{volume} is missing on {node}"),
-                        Some((_, Some(bytes))) if has_other_size(size, *bytes) => format!(
-                            "{volume} has {} MiB instead of {}, so it was resized or is another guest's",
-                            bytes >> 20,
-                            size.unwrap_or_default()
-                        ),
-                        Some(_) => continue,
-                    }
+            let key = storage_and_name(volume);
+            let storage = key.0;
+            let obstacle = match (volumes.listings.get(storage), volumes.sizes.get(&key)) {
+                (None, _) => format!("{node} has no storage {storage} for {volume}"),
+                (Some(Listing::Failed(why)), _) => format!("{node} cannot list {storage} ({why})"),
+                (Some(_), None) => {
+                    lacks_disk |= disks.contains_key(volume);
+                    format!("{volume} is missing on {node}")
                 }
+                (Some(_), Some(Some(bytes))) if has_other_size(size, *bytes) => format!(
+                    "{volume} has {} MiB instead of {}, so it was resized or is another guest's",
+                    bytes >> 20,
+                    size.unwrap_or_default()
+                ),
+                (Some(_), Some(_)) => continue,
             };
             if !found.contains(&obstacle) {
                 found.push(obstacle);
             }
         }
+        if lacks_disk {
+            let has_other_disks = disks.keys().any(|disk| volumes.may_have(disk));
+            found.push(guest_backup::advice(guest, volumes.listings, has_other_disks));
+        }
         found
-    }
-
-    /// The guest may have moved to its replica after the copy was written. Its job would then overwrite
-    /// the newer side, and no listing shows which one that is.
-    fn replicas(&self, guest: &Guest<'_>, nodes: &BTreeMap<String, NodeVolumes>) -> Vec<String> {
-        let may_have = |volumes: &NodeVolumes, volume: &str| {
-            let key = storage_and_name(volume);
-            match volumes.get(key.0) {
-                Some(Listing::Volumes(all)) => all.keys().any(|it| storage_and_name(it) == key),
-                Some(Listing::Failed(_)) => true,
-                None => false,
-            }
-        };
-        let own = |volume: &&str| volume.contains(&format!("-{}-disk-", guest.id));
-        let disks: Vec<&str> = guest.config.named_volumes().filter(own).collect();
-        let mut others = self.replica_nodes(guest);
-        others.retain(|node| {
-            nodes.get(*node).is_none_or(|all| disks.iter().any(|it| may_have(all, it)))
-        });
-        let obstacle = |node: &&str| {
-            format!(
-                "a replica on {node} may be newer, and would be overwritten (compare `zfs list -t all -o name,creation,written` on {} and {node})",
-                guest.node
-            )
-        };
-        others.iter().map(obstacle).collect()
     }
 
     fn unnamed(&self, nodes: &BTreeMap<String, NodeVolumes>) -> BTreeMap<String, String> {
@@ -266,6 +277,29 @@ impl Hold {
         }
         unnamed
     }
+}
+
+/// The guest may have moved to its replica after the copy was written. Its job would then overwrite
+/// the newer side, and no listing shows which one that is.
+fn replicas(
+    guest: &Guest<'_>,
+    replicated: &BTreeMap<u32, BTreeSet<&str>>,
+    nodes: &BTreeMap<&str, Indexed<'_>>,
+) -> Vec<String> {
+    let Some(named) = replicated.get(&guest.id) else { return Vec::new() };
+    let own = |volume: &&str| volume.contains(&format!("-{}-disk-", guest.id));
+    let disks: Vec<&str> = guest.config.named_volumes().filter(own).collect();
+    let may_have_replica = |node: &&&str| {
+        let volumes = nodes.get(**node);
+        **node != guest.node && volumes.is_none_or(|all| disks.iter().any(|it| all.may_have(it)))
+    };
+    let obstacle = |node: &&str| {
+        format!(
+            "a replica on {node} may be newer, and would be overwritten (compare `zfs list -t all -o name,creation,written` on {} and {node})",
+            guest.node
+        )
+    };
+    named.iter().filter(may_have_replica).map(obstacle).collect()
 }
 
 /// The ID of a linked clone's volume may or may not begin with that of its base.

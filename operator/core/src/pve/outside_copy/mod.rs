@@ -1,6 +1,8 @@
 //! The decisions about the copy of /etc/pve that is kept outside the cluster (ADR 40).
 
 mod backup_job;
+mod guest_backup;
+pub mod held_guests;
 pub mod hold;
 pub mod inventory;
 pub mod old_machines;

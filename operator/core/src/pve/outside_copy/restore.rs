@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use super::hold::{GUESTS_HELD, HELD_FILES};
+use super::held_guests::is_part_of_list;
+use super::hold::is_held_file;
 use super::old_machines::OLD_MACHINES;
 use super::storage::STORAGES;
 use crate::pve::history::paths::{CLUSTER_ID, is_recorded, node_of};
@@ -36,16 +37,10 @@ pub fn is_copied(path: &str) -> bool {
 pub fn is_restored_as_is(path: &str) -> bool {
     let of_machine = ["/ssh_known_hosts", "/pve-ssl.key", "/pve-ssl.pem"];
     let is_of_machine = node_of(path).is_some() && of_machine.iter().any(|it| path.ends_with(it));
-    let others = [
-        "corosync.conf",
-        "priv/known_hosts",
-        AUTHORIZED_KEYS,
-        STORAGES,
-        OLD_MACHINES,
-        GUESTS_HELD,
-        CLUSTER_ID,
-    ];
-    !is_of_machine && !others.contains(&path) && HELD_FILES.iter().all(|file| file.path != path)
+    let others =
+        ["corosync.conf", "priv/known_hosts", AUTHORIZED_KEYS, STORAGES, OLD_MACHINES, CLUSTER_ID];
+    let is_of_hold = is_held_file(path) || is_part_of_list(path);
+    !is_of_machine && !is_of_hold && !others.contains(&path)
 }
 
 /// The storages after a restore, and what the administrator should know about them.

@@ -166,8 +166,8 @@ impl Restored {
 
     fn write(&mut self, writes: Vec<Write>) {
         for (path, text) in writes {
-            self.0.remove(path);
-            self.0.extend(text.map(|text| (path.to_owned(), text)));
+            self.0.remove(&path);
+            self.0.extend(text.map(|text| (path, text)));
         }
     }
 
@@ -355,9 +355,13 @@ fn a_volume_without_an_exact_size_is_found() {
 
 #[test]
 fn a_storage_is_listed_unless_its_content_is_known_to_be_of_no_guest() {
-    for (content, is_listed) in
-        [("vm-vol", true), ("ct-vol,backup", true), ("new-type", true), ("backup,vztmpl", false)]
-    {
+    for (content, is_listed) in [
+        ("vm-vol", true),
+        ("ct-vol,backup", true),
+        ("new-type", true),
+        ("backup", true),
+        ("import,vztmpl", false),
+    ] {
         let mut restored = Restored::new();
         restored.0.insert("storage.cfg".to_owned(), format!("nfs: nas\n\tcontent {content}\n"));
         assert_eq!(restored.hold().storages_of("n1").contains("nas"), is_listed, "{content}");
@@ -403,4 +407,50 @@ fn a_guest_of_ha_is_not_started_for_its_onboot() {
         let to_start = restored.hold().to_start_on("n1");
         assert_eq!(to_start.contains(&(100, false)), started, "{resources}");
     }
+}
+
+#[test]
+fn the_list_of_twenty_thousand_guests_fits_into_files_of_pmxcfs() {
+    let config = |id: u32, uuid: u32| {
+        let text = format!(
+            "name: a-guest-with-a-long-name-{id}\nnet0: virtio=BC:24:11:5E:01:07,bridge=vmbr0\n\
+             smbios1: uuid=00000000-0000-0000-0000-{uuid:012}\n"
+        );
+        (format!("nodes/n1/qemu-server/{id}.conf"), text)
+    };
+    let ids = 999_000_000..999_020_000;
+    let copied: BTreeMap<String, String> = ids.clone().map(|id| config(id, id)).collect();
+    let mut restored = Restored(copied.clone());
+    restored.write(restored.hold().begin().unwrap());
+    let last = ids.end - 1;
+    restored.0.extend([config(last, 0)]);
+    let inventory = restored.inventory("");
+    assert_eq!(inventory.obstacles.into_keys().collect::<Vec<_>>(), [last]);
+    restored.release(&inventory.ready);
+    let too_large = restored.0.iter().find(|(_, text)| text.len() > 1 << 20);
+    assert_eq!(too_large.map(|(path, _)| path), None);
+    restored.release(&[last].into());
+    assert!(restored.0.keys().eq(copied.keys()));
+}
+
+#[test]
+fn a_guest_without_its_disk_is_listed_with_its_newest_backup() {
+    let backups = "local:backup/vzdump-qemu-100-2026_03_01-02_00_00.vma.zst vma.zst backup 9 100\n\
+        local:backup/vzdump-qemu-100-2026_03_02-02_00_00.vma.zst vma.zst backup 9 100\n\
+        local:backup/vzdump-qemu-1000-2026_03_03-02_00_00.vma vma backup 9 1000\n\
+        local:backup/vzdump-lxc-100-2026_03_04-02_00_00.tar tar backup 9 100\n\
+        local:backup/ct/101/2026-03-02T01:00:00Z pbs-ct backup 9 101\n";
+    let mut restored = Restored::new();
+    let obstacles = restored.inventory(backups).obstacles;
+    let vm =
+        "`qmrestore local:backup/vzdump-qemu-100-2026_03_02-02_00_00.vma.zst 100 --force 1` on n1";
+    let container =
+        "`pct restore 101 local:backup/ct/101/2026-03-02T01:00:00Z --storage local --force 1`";
+    assert!(obstacles[&100].contains(vm) && obstacles[&101].contains(container), "{obstacles:?}");
+    assert!(restored.inventory("").obstacles[&100].ends_with("n1 lists no backup of it"));
+
+    // `--force` would destroy the disk that is still there.
+    *restored.0.get_mut(COPIED[0].0).unwrap() += "scsi1: local:100/vm-100-disk-1.raw\n";
+    let obstacle = &restored.inventory(&format!("{TABLE}{backups}")).obstacles[&100];
+    assert!(obstacle.contains("2026_03_02") && !obstacle.contains("--force"), "{obstacle}");
 }

@@ -359,6 +359,16 @@ fn a_rollback_ends_the_change_with_the_hosts_message_once_all_have_finished() {
 }
 
 #[test]
+fn a_rollback_says_why_a_host_has_not_begun_the_stage() {
+    let mut hosts = hosts(6, Some(applied(1, StageResult::RolledBack)));
+    let mut full = view(5, None);
+    full.health.refusal = Some("its disk is full".to_owned());
+    hosts.insert(host("n3"), full);
+    let message = ends(&at(&change(1), &hosts), Outcome::RolledBack);
+    assert!(message.ends_with("; n3 says: its disk is full"), "{message}");
+}
+
+#[test]
 fn a_failure_on_one_host_outweighs_a_roll_back_on_another() {
     let mut hosts = hosts(6, Some(applied(1, StageResult::RolledBack)));
     hosts.insert(host("n3"), view(5, Some(applied(1, StageResult::Failed))));

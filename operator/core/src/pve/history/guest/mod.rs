@@ -32,5 +32,6 @@ pub use left::Left;
 pub use lost::LostGuest;
 pub use misfit::{Misfit, misfits};
 pub use rule::{Goal, Operation, Reason, Refusal, Whereabouts, decide, permit};
+pub(super) use settings::changed_names;
 pub use task::Task;
 pub use timeline::{GuestFile, Step, Timeline};

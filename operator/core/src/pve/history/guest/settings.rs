@@ -49,6 +49,19 @@ pub(super) fn setting(line: &str) -> (&str, &str) {
     }
 }
 
+/// The names of the settings in which two versions differ, and `snapshots` if those do.
+pub(in crate::pve::history) fn changed_names(old: &[u8], new: &[u8]) -> Vec<String> {
+    let configs = [old, new].map(GuestConfig::new);
+    let [before, after] = configs.each_ref().map(Settings::new);
+    let mut names = before.differences(&after);
+    let keys = before.current.keys().chain(after.current.keys()).map(String::as_str);
+    names.extend(keys.filter(|key| *key != "parent" && before.current(key) != after.current(key)));
+    if configs[0].snapshots() != configs[1].snapshots() {
+        names.insert("snapshots");
+    }
+    names.into_iter().map(str::to_owned).collect()
+}
+
 impl Settings {
     pub fn new(config: &GuestConfig) -> Self {
         let lines = || config.text().lines().filter(|line| !line.trim().is_empty());
