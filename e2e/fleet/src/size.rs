@@ -150,13 +150,13 @@ fn time_history(host: &Host<'_>, case: Case) -> Result<()> {
     if let Case::Guests(_) = case {
         let directory = "/etc/pve/nodes/n3/qemu-server";
         let delete =
-            format!("cp -r {directory} /run/saved; rm {directory}/*; pvecmctl files status");
+            format!("cp -r {directory} /run/saved; rm -r {directory}; pvecmctl files status");
         time_script(
             host,
             "cp of a node's guests into /etc/pve",
             1,
             &delete,
-            &format!("cp /run/saved/* {directory}"),
+            &format!("cp -r /run/saved {directory}"),
         )?;
         let delete = format!(
             "pvecmctl files log -n 1 -o json | sed -n 's/.*\"version\": \\([0-9]*\\).*/\\1/p' > /run/version
@@ -181,8 +181,11 @@ fn in_lab(lab: &Lab, program: impl AsRef<std::ffi::OsStr>) -> Result<Command> {
 fn time_status(lab: &Lab) -> Result<()> {
     let plugin = binaries::find("kubectl-pvecm")?;
     time("status", 3, || Ok(()), || command::run(in_lab(lab, &plugin)?.arg("status")))?;
-    let mut page =
-        in_lab(lab, &plugin)?.args(["ui", "three-nodes"]).stdout(Stdio::piped()).spawn()?;
+    let mut page = in_lab(lab, &plugin)?
+        .args(["ui", "three-nodes"])
+        .stderr(Stdio::null())
+        .stdout(Stdio::piped())
+        .spawn()?;
     let lines = BufReader::new(page.stdout.take().context("it has no output")?).lines();
     let url =
         lines.map_while(Result::ok).find_map(|line| Some(line[line.find("http://")?..].to_owned()));

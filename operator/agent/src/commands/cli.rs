@@ -129,7 +129,7 @@ struct Run {
 impl Cli {
     /// Runs the subcommand.
     pub fn run(self) -> anyhow::Result<ExitCode> {
-        memory::map_large_allocations();
+        memory::configure_allocator();
         // Without a subcommand, the options of `run` come from the environment only.
         let command = self.command.unwrap_or_else(|| Command::Run(Run::parse_from(["run"])));
         let format = if self.json { Format::Json } else { Format::Text };

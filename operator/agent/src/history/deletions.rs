@@ -14,8 +14,10 @@ use super::coverage::local_time;
 use super::losses::by_item;
 use super::store::{Cause, Kind, State, Store, Version};
 
-/// `rm -r` removes a directory at most this long after its first file.
-const LONGEST_DELETION_SECS: i64 = 10;
+/// The history sees the steps of one `rm -r` at most this far apart. Thousands of files take minutes.
+const LONGEST_PAUSE_SECS: i64 = 10;
+/// The deletions by a node that are still in effect.
+const DELETED: &str = "kind = 'deleted' AND replaced IS NULL AND cause = 'write' AND batch > ?";
 
 /// The nodes whose guests are missed.
 #[derive(Debug)]
@@ -68,16 +70,28 @@ impl Store {
     ) -> rusqlite::Result<()> {
         let newest = self.select("batch = ? AND kind = 'deleted' LIMIT 1", [state.serial + 1])?;
         let Some(newest) = newest.first() else { return Ok(()) };
-        let recent = self.select(
-            "kind = 'deleted' AND replaced IS NULL AND cause = 'write' AND batch > ? AND time >= ? ORDER BY id",
-            params![state.replaced_batch, newest.writing.time_secs - LONGEST_DELETION_SECS],
-        )?;
-        let paths = recent.iter().map(|it| it.path.as_str()).chain(rewritten.iter().copied());
-        let directories: Vec<&str> = paths.filter_map(|path| owners.extent(path)).collect();
-        let is_inside = |it: &&Version| directories.iter().any(|above| is_below(&it.path, above));
-        let deleted: Vec<&Version> = recent.iter().filter(is_inside).collect();
-        let Some(first) = deleted.first() else { return Ok(()) };
-        let mut files = self.deleted_files(&deleted)?;
+        let mut directories: Vec<String> =
+            rewritten.iter().filter_map(|path| owners.extent(path)).map(str::to_owned).collect();
+        let mut since_secs = newest.writing.time_secs - LONGEST_PAUSE_SECS;
+        let recent = params![state.replaced_batch, since_secs];
+        self.visit(&format!("{DELETED} AND time >= ? ORDER BY id"), recent, |version| {
+            directories.extend(owners.extent(&version.path).map(str::to_owned));
+        })?;
+        if directories.is_empty() {
+            return Ok(());
+        }
+        let directories: Vec<&str> = directories.iter().map(String::as_str).collect();
+        let mut deleted = Vec::new();
+        self.visit(&format!("{DELETED} ORDER BY id DESC"), [state.replaced_batch], |version| {
+            let is_inside = directories.iter().any(|above| is_below(&version.path, above));
+            if is_inside && version.writing.time_secs >= since_secs {
+                since_secs = since_secs.min(version.writing.time_secs - LONGEST_PAUSE_SECS);
+                deleted.push(version);
+            }
+        })?;
+        deleted.reverse();
+        let Some(first) = deleted.first().cloned() else { return Ok(()) };
+        let mut files = self.deleted_files(deleted)?;
         // A rename leaves a directory whose guests have moved.
         if guests_in(&files).is_empty() && !directories.contains(&"") {
             return Ok(());
@@ -89,7 +103,7 @@ impl Store {
                 DeletionKind::StandaloneDirectory
             }
         };
-        self.report(state, kind, first, &directories, files)
+        self.report(state, kind, &first, &directories, files)
     }
 
     /// Looks at a batch that has set the database back to its row number `survived`. A guest that was
@@ -101,15 +115,16 @@ impl Store {
     ) -> rusqlite::Result<()> {
         let deleted =
             self.select("batch = ? AND kind = 'deleted' ORDER BY id", [state.serial + 1])?;
-        let mut files = self.deleted_files(&Vec::from_iter(&deleted))?;
+        let first = deleted.first().cloned();
+        let mut files = self.deleted_files(deleted)?;
         // A merge in the same batch has reported its own lost writes.
         let reported = self.select("id IN (SELECT version FROM loss)", [])?;
         let reported: BTreeSet<i64> = reported.iter().map(|version| version.id).collect();
         files.retain(|(old, _)| old.stamp.version > survived && !reported.contains(&old.id));
         let guests = guests_in(&files);
         files.retain(|(old, _)| Item::of(&old.path).guest().is_some_and(|id| guests.contains(&id)));
-        match deleted.first().filter(|_| !guests.is_empty()) {
-            Some(first) => self.report(state, DeletionKind::OlderDatabase, first, &[""], files),
+        match first.filter(|_| !guests.is_empty()) {
+            Some(first) => self.report(state, DeletionKind::OlderDatabase, &first, &[""], files),
             None => Ok(()),
         }
     }
@@ -150,15 +165,15 @@ impl Store {
     }
 
     /// Each file that is missing, with its deletion.
-    fn deleted_files(&self, deleted: &[&Version]) -> rusqlite::Result<Vec<DeletedFile>> {
+    fn deleted_files(&self, deleted: Vec<Version>) -> rusqlite::Result<Vec<DeletedFile>> {
         let mut files = Vec::new();
         let configured = self.guests()?;
-        for deletion in deleted.iter().filter(|it| is_missed_when_lost(&it.path)) {
+        for deletion in deleted.into_iter().filter(|it| is_missed_when_lost(&it.path)) {
             let guest = configured_guest(&deletion.path);
             let has_moved = guest.is_some_and(|id| configured.contains(&id));
             let old = self.before(&deletion.path, deletion.id)?;
             if let Some(old) = old.filter(|it| it.kind == Kind::File && !has_moved) {
-                files.push((old, (*deletion).clone()));
+                files.push((old, deletion));
             }
         }
         Ok(files)
@@ -166,8 +181,9 @@ impl Store {
 
     /// The IDs that have a configuration now.
     fn guests(&self) -> rusqlite::Result<BTreeSet<u32>> {
-        let files =
-            self.select("replaced IS NULL AND kind = 'file' AND path GLOB 'nodes/*.conf'", [])?;
-        Ok(files.iter().filter_map(|file| configured_guest(&file.path)).collect())
+        let mut ids = BTreeSet::new();
+        let present = "replaced IS NULL AND kind = 'file'";
+        self.visit(present, [], |file| ids.extend(configured_guest(&file.path)))?;
+        Ok(ids)
     }
 }

@@ -18,6 +18,9 @@ use super::schema::{GUEST_ID, MAY_BE_GUEST};
 use super::store::{Cause, Kind, State, Store, Version};
 use crate::ports::Content;
 
+/// The agent keeps this many lost writes in memory. Its status has room for half of them.
+const MOST_REPORTED: usize = 512;
+
 /// A lost write with its files.
 #[derive(Debug, Clone)]
 pub(crate) struct Loss {
@@ -58,7 +61,9 @@ pub(super) fn details(losses: &[Loss], state: &State) -> LossDetails {
             details.deleted_files.insert(loss.write.id.clone(), path.clone());
         }
     }
-    let is_open = |ids: &BTreeSet<String>| losses.iter().any(|loss| ids.contains(&loss.write.id));
+    let is_open = |ids: &BTreeSet<String>| {
+        losses.len() == MOST_REPORTED || losses.iter().any(|loss| ids.contains(&loss.write.id))
+    };
     details.deletion = state.deletion.clone().filter(|deletion| is_open(&deletion.writes));
     details
 }
@@ -73,7 +78,8 @@ pub(super) fn by_item(
 ) -> impl Iterator<Item = (String, Vec<(Version, Version)>)> {
     let mut items: BTreeMap<Item, Vec<(Version, Version)>> = BTreeMap::new();
     for (old, new) in replaced {
-        items.entry(Item::of(&old.path)).or_default().push((old, new));
+        // A vector would otherwise have room for four pairs, for each of thousands of guests.
+        items.entry(Item::of(&old.path)).or_insert_with(|| Vec::with_capacity(1)).push((old, new));
     }
     let suffix = if cause == Cause::Merge { "" } else { " deleted" };
     items.into_iter().map(move |(item, versions)| {
@@ -141,7 +147,7 @@ impl Store {
         base: Option<i64>,
     ) -> rusqlite::Result<()> {
         let insert = "INSERT OR IGNORE INTO loss VALUES (?, ?, ?)";
-        self.0.execute(insert, params![lost.id, id, base]).map(drop)
+        self.0.prepare_cached(insert)?.execute(params![lost.id, id, base]).map(drop)
     }
 
     /// The version that both sides had. A row that the winner has from before the fork is that version, also if
@@ -175,7 +181,7 @@ impl Store {
 
     /// Release 85b297fa has stored the files that a joining node's empty database lacked as lost deletions.
     pub(super) fn remove_unwitnessed_losses(&self) -> rusqlite::Result<()> {
-        for version in self.select("id IN (SELECT version FROM loss)", [])? {
+        for version in self.select("id IN (SELECT version FROM loss) AND kind = 'deleted'", [])? {
             if !version.is_witnessed() {
                 self.0.execute("DELETE FROM loss WHERE version = ?", [version.id])?;
             }
@@ -185,29 +191,57 @@ impl Store {
 
     /// The lost writes that are not settled, with the guests first.
     pub fn losses(&self) -> rusqlite::Result<Vec<Loss>> {
-        let mut by_id: BTreeMap<String, Vec<(Version, Option<Version>)>> = BTreeMap::new();
-        let mut query = self.0.prepare("SELECT name, version, base FROM loss")?;
-        let mut rows = query.query([])?;
-        while let Some(row) = rows.next()? {
-            let version = |column| {
-                Ok::<_, rusqlite::Error>(
-                    self.select("id = ?", [row.get::<_, Option<i64>>(column)?])?.pop(),
-                )
-            };
-            if let Some(lost) = version(1)?.filter(Version::is_witnessed) {
-                by_id.entry(row.get(0)?).or_default().push((lost, version(2)?));
-            }
-        }
-        if by_id.is_empty() {
+        self.select_losses(usize::MAX, |_| Ok(true))
+    }
+
+    /// The first of those that are `wanted`. That function sees all.
+    pub(super) fn first_losses(
+        &self,
+        wanted: impl FnMut(&Loss) -> rusqlite::Result<bool>,
+    ) -> rusqlite::Result<Vec<Loss>> {
+        self.select_losses(MOST_REPORTED, wanted)
+    }
+
+    pub(super) fn select_losses(
+        &self,
+        most: usize,
+        mut wanted: impl FnMut(&Loss) -> rusqlite::Result<bool>,
+    ) -> rusqlite::Result<Vec<Loss>> {
+        let mut names = self.0.prepare("SELECT DISTINCT name FROM loss ORDER BY name")?;
+        let names: Vec<String> =
+            names.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?;
+        if names.is_empty() {
             return Ok(Vec::new());
         }
         let index = GuestIndex::new(self, Depth::Recent)?;
-        let mut losses = Vec::new();
-        for (id, versions) in by_id {
-            losses.extend(self.judge(id, &versions, &index)?);
+        let mut losses = BTreeMap::new();
+        for id in names {
+            let versions = self.versions_of_loss(&id)?;
+            let Some(loss) = self.judge(id, &versions, &index)? else { continue };
+            if wanted(&loss)? {
+                losses.insert((loss.write.item.clone(), loss.write.id.clone()), Box::new(loss));
+            }
+            if losses.len() > most {
+                losses.pop_last();
+            }
         }
-        losses.sort_by(|a, b| a.write.item.cmp(&b.write.item));
-        Ok(losses)
+        Ok(losses.into_values().map(|loss| *loss).collect())
+    }
+
+    /// Each lost version, with the last one that both sides had.
+    fn versions_of_loss(&self, id: &str) -> rusqlite::Result<Vec<(Version, Option<Version>)>> {
+        let mut query = self
+            .0
+            .prepare_cached("SELECT version, base FROM loss WHERE name = ? ORDER BY version")?;
+        let version = |id: Option<i64>| self.select("id = ?", [id]).map(|mut found| found.pop());
+        let mut versions = Vec::new();
+        for row in query.query_map([id], |row| row.try_into())? {
+            let (lost, base) = row?;
+            if let Some(lost) = version(lost)?.filter(Version::is_witnessed) {
+                versions.push((lost, version(base)?));
+            }
+        }
+        Ok(versions)
     }
 
     /// What makes a lost write again.

@@ -116,8 +116,8 @@ impl Recorder {
         if matches!(bounds, Err(HistoryError::Off)) || !host.history.has_database() {
             return HistoryReport::default();
         }
-        let losses =
-            Store::open_existing(host).map_or(Ok(Vec::new()), |store| Ok(store?.losses()?));
+        let losses = Store::open_existing(host)
+            .map_or(Ok(Vec::new()), |store| Ok(store?.first_losses(|_| Ok(true))?));
         let read = || host.history.snapshot().map(drop).map_err(HistoryError::Database);
         let checked = bounds.and_then(|_| check_space(host)).and_then(|()| check_log(host));
         let obstacle = checked.and_then(|()| read()).err();
@@ -130,7 +130,9 @@ impl Recorder {
 
     /// The same for the causes of its lost writes.
     pub fn read_details(host: &Host) -> LossDetails {
-        let read = |store: Store| Some(details(&store.losses().ok()?, &store.state().ok()?));
+        let read = |store: Store| {
+            Some(details(&store.first_losses(|_| Ok(true)).ok()?, &store.state().ok()?))
+        };
         if matches!(bounds(host), Err(HistoryError::Off)) {
             return LossDetails::default();
         }
@@ -273,7 +275,7 @@ impl Recorder {
         store.0.execute_batch("BEGIN")?;
         let state = store.state()?;
         if self.known.as_ref().is_none_or(|known| known.state.serial != state.serial) {
-            let lost = store.losses()?;
+            let lost = store.first_losses(|_| Ok(true))?;
             (self.known, self.activity) =
                 (Some(Known { listing: store.listing(&state)?, state, lost }), None);
         }
@@ -358,6 +360,8 @@ impl Recorder {
         }
         known.state = state;
         if let Some(snapshot) = snapshot {
+            // A listing of 20,000 guests has megabytes, so the old one goes first.
+            known.listing.rows.clear();
             known.listing = snapshot.listing().clone();
         }
         Ok(true)

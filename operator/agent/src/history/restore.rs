@@ -228,8 +228,8 @@ fn named_losses(
     let mut requests = Vec::new();
     let mut remainders = Vec::new();
     let is_named =
-        |loss: &Loss| restore.contains(&loss.write.id) || overwrite.contains(&loss.write.id);
-    for loss in store.losses()?.into_iter().filter(is_named) {
+        |loss: &Loss| Ok(restore.contains(&loss.write.id) || overwrite.contains(&loss.write.id));
+    for loss in store.select_losses(usize::MAX, is_named)? {
         let is_allowed = match loss.write.conflict {
             None => true,
             Some(Conflict::BothChanged) => overwrite.contains(&loss.write.id),

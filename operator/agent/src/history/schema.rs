@@ -67,6 +67,7 @@ fn make_additions(connection: &Connection) -> rusqlite::Result<()> {
     connection.execute_batch(&format!(
         "ALTER TABLE version ADD COLUMN checksum INTEGER;
          CREATE INDEX by_guest ON version ({GUEST_ID}, id) WHERE {MAY_BE_GUEST};
+         CREATE INDEX by_name ON loss (name);
          CREATE TABLE shortened (path TEXT PRIMARY KEY, until INTEGER NOT NULL) WITHOUT ROWID"
     ))?;
     // The other versions expire, and rewriting them could take longer than other processes wait.

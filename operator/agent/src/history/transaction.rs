@@ -27,6 +27,7 @@ const RESERVE: u64 = 512 << 20;
 pub(super) struct Known {
     pub state: State,
     pub listing: Listing,
+    /// Only the first ones.
     pub lost: Vec<Loss>,
 }
 
@@ -252,14 +253,13 @@ impl Transaction<'_> {
     /// Returns the lost writes that remain.
     fn drop_settled_losses(&mut self) -> rusqlite::Result<Vec<Loss>> {
         self.store.remove_unwitnessed_losses()?;
-        let mut lost = Vec::new();
-        for loss in self.store.losses()? {
-            if loss.is_restored || is_settled_by_peer(&loss, self.surroundings) {
+        let lost = self.store.first_losses(|loss| {
+            let is_settled = loss.is_restored || is_settled_by_peer(loss, self.surroundings);
+            if is_settled {
                 self.state.settle(&self.store, &loss.write.id)?;
-            } else {
-                lost.push(loss);
             }
-        }
+            Ok(!is_settled)
+        })?;
         self.state.deletion = details(&lost, self.state).deletion;
         Ok(lost)
     }

@@ -2,6 +2,7 @@
 
 use super::{GUEST, Node};
 use crate::history::guests::{Depth, GuestIndex};
+use crate::ports::{Content, FileHistory as _};
 
 fn with_snapshots(memory: u32, first: u32) -> String {
     let own = format!("memory: {memory}\nname: web\nsmbios1: uuid=a\n");
@@ -36,4 +37,25 @@ fn a_lost_write_is_judged_alike_after_its_guest_has_left_the_window() {
         node.write(GUEST, &with_snapshots(512, hour));
         assert_eq!(node.poll().lost.iter().map(|it| &it.id).collect::<Vec<_>>(), [&lost[0].id]);
     }
+}
+
+#[test]
+fn a_deletion_that_takes_a_minute_is_reported_from_its_first_file() {
+    let mut node = Node::new();
+    let directory = "nodes/n2/qemu-server";
+    let paths: Vec<String> = (100..700).map(|id| format!("{directory}/{id}.conf")).collect();
+    for path in paths.iter().map(String::as_str) {
+        node.write(path, path);
+    }
+    node.fake.write_path(directory, &Content::Directory).unwrap();
+    node.poll();
+    for some in paths.chunks(20) {
+        for path in some {
+            node.delete(path);
+        }
+        node.poll();
+    }
+    node.delete(directory);
+    assert_eq!(node.poll().lost.len(), 512);
+    assert_eq!(node.loss_details().deletion.unwrap().guests, (100..700).collect());
 }

@@ -26,6 +26,25 @@ pub(super) fn is_pending_header(line: &str) -> bool {
     ["[pending]", "[pve:pending]"].iter().any(|header| line.trim().eq_ignore_ascii_case(header))
 }
 
+/// The lines before the next header, without the empty ones.
+fn section(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().filter(|line| !line.trim().is_empty()).take_while(|line| !line.starts_with('['))
+}
+
+/// Looks only at the lines with a bracket, because snapshots can have ten thousand others.
+fn after_pending_header(text: &str) -> &str {
+    let mut rest = text;
+    while let Some(bracket) = rest.find('[') {
+        let start = rest[..bracket].rfind('\n').map_or(0, |end| end + 1);
+        let Some((line, later)) = rest[start..].split_once('\n') else { break };
+        if is_pending_header(line) {
+            return later;
+        }
+        rest = later;
+    }
+    ""
+}
+
 /// The keys in the value of `delete`. An exclamation mark forces a deletion.
 pub(super) fn deleted_keys(list: &str) -> impl Iterator<Item = &str> {
     list.split([',', ';', ' ']).filter(|key| !key.is_empty())
@@ -64,9 +83,9 @@ pub(in crate::pve::history) fn changed_names(old: &[u8], new: &[u8]) -> Vec<Stri
 
 impl Settings {
     pub fn new(config: &GuestConfig) -> Self {
-        let lines = || config.text().lines().filter(|line| !line.trim().is_empty());
+        let text = config.text();
         let mut current = BTreeMap::<String, String>::new();
-        for (name, value) in lines().take_while(|line| !line.starts_with('[')).map(setting) {
+        for (name, value) in section(text).map(setting) {
             let has_several_lines =
                 [DESCRIPTION, OTHER_LINES].contains(&name) || name.starts_with("lxc.");
             match current.get_mut(name).filter(|_| has_several_lines) {
@@ -75,8 +94,7 @@ impl Settings {
             }
         }
         let mut intended = current.clone();
-        let pending = lines().skip_while(|line| !is_pending_header(line)).skip(1);
-        for (name, value) in pending.take_while(|line| !line.starts_with('[')).map(setting) {
+        for (name, value) in section(after_pending_header(text)).map(setting) {
             if name == "delete" {
                 deleted_keys(value)
                     .for_each(|key| _ = intended.remove(key.trim_start_matches('!')));
