@@ -15,16 +15,20 @@ use crate::ports::Host;
 pub fn read_catalog(host: &Host, removed: &BTreeSet<String>) -> io::Result<Catalog> {
     let node = host.machine.hostname();
     let owners = host.node_files.guests()?;
+    let read = |path: &str| {
+        let bytes = host.guest_files.read_path(path)?.unwrap_or_default();
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    };
     let mut files = Files::new();
     for directory in directories(&node) {
         for name in host.guest_files.list_directory(&directory)? {
             let path = if directory.is_empty() { name } else { format!("{directory}/{name}") };
             let is_needed = is_parsed(&path, |id| owners.get(&id) == Some(&node));
-            let bytes = if is_needed { host.guest_files.read_path(&path)? } else { None };
-            files.insert(path, String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned());
+            let text = if is_needed { read(&path)? } else { String::new() };
+            files.insert(path, text);
         }
     }
-    Ok(Catalog::of(&files, &node, &owners, removed))
+    Catalog::of(&files, &node, &owners, removed, read)
 }
 
 /// Copies the keys of encrypted backups to the local disk. The backup of the database has them too,

@@ -19,6 +19,8 @@ const STANDALONE_INTERVAL: Duration = Duration::from_secs(5);
 const MEMBER_INTERVAL: Duration = Duration::from_secs(30);
 /// A read opens each guest's file, so a member with many guests waits this long for each.
 const INTERVAL_PER_GUEST: Duration = Duration::from_millis(200);
+/// The same after a change or a failure. Reading all the time would slow down Proxmox VE's own writes.
+const PAUSE_PER_GUEST: Duration = Duration::from_millis(10);
 
 /// The parts of an observation that a catalog has to agree with.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -35,9 +37,17 @@ impl Database {
             && self.directories.leftover == state.node_directories.leftover
     }
 
-    fn idle_interval(&self) -> Duration {
-        let guests = u32::try_from(self.inventory.guests.len()).unwrap_or(u32::MAX);
-        MEMBER_INTERVAL.max(INTERVAL_PER_GUEST * guests)
+    /// How long a catalog of this database is kept while nothing is seen to change.
+    fn interval(&self, is_complete: bool) -> Duration {
+        if self.is_clustered && is_complete {
+            MEMBER_INTERVAL.max(self.per_guest(INTERVAL_PER_GUEST))
+        } else {
+            STANDALONE_INTERVAL.max(self.per_guest(PAUSE_PER_GUEST))
+        }
+    }
+
+    fn per_guest(&self, time: Duration) -> Duration {
+        time * u32::try_from(self.inventory.guests.len()).unwrap_or(u32::MAX)
     }
 }
 
@@ -79,9 +89,14 @@ impl CatalogReader {
 
     fn is_due(&self, state: &HostState) -> bool {
         let is_outdated = |(database, catalog, read_at): &(Database, HostCatalog, Instant)| {
-            let is_idle = database.is_clustered && catalog.complete;
-            let interval = if is_idle { database.idle_interval() } else { STANDALONE_INTERVAL };
-            !database.is_current(state) || read_at.elapsed() >= interval
+            let wait = if database.is_current(state) {
+                database.interval(catalog.complete)
+            } else if database.is_clustered && state.pmxcfs_conf.is_some() {
+                database.per_guest(PAUSE_PER_GUEST)
+            } else {
+                Duration::ZERO
+            };
+            read_at.elapsed() >= wait
         };
         !self.job.is_running() && self.last.as_ref().is_none_or(is_outdated)
     }
@@ -114,10 +129,11 @@ mod tests {
 
     #[test]
     fn a_member_with_many_guests_reads_its_catalog_less_often() {
-        for (guests, seconds) in [(0, 30), (150, 30), (1000, 200)] {
+        for (guests, complete, failed) in [(0, 30, 5), (150, 30, 5), (1000, 200, 10)] {
             let inventory = Inventory { guests: (0..guests).collect(), ..Inventory::default() };
             let database = Database { is_clustered: true, inventory, ..Database::default() };
-            assert_eq!(database.idle_interval(), Duration::from_secs(seconds));
+            assert_eq!(database.interval(true), Duration::from_secs(complete));
+            assert_eq!(database.interval(false), Duration::from_secs(failed));
         }
     }
 }

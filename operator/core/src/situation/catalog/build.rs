@@ -1,6 +1,7 @@
 //! Builds a catalog from the files in /etc/pve.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 
 use super::definitions::{self, CPU_MODELS, SDN, vnet_firewall};
 use super::firewall::{BLACKLIST, ENABLE, Firewall, NO_EBTABLES};
@@ -33,7 +34,8 @@ pub fn directories(node: &str) -> Vec<String> {
 }
 
 /// Whether the catalog needs the contents of a file in these directories, and not only its name.
-/// That excludes every secret. `is_own` says whether the node has a guest ID.
+/// That excludes every secret. `is_own` says whether the node has a guest ID. The guests'
+/// configurations can have a hundred megabytes, so [`Catalog::of`] reads them one at a time.
 pub fn is_parsed(path: &str, is_own: impl Fn(u32) -> bool) -> bool {
     let (directory, name) = path.rsplit_once('/').unwrap_or(("", path));
     let shared = ["datacenter.cfg", "jobs.cfg", "storage.cfg", "user.cfg", "vzdump.cron"];
@@ -41,9 +43,8 @@ pub fn is_parsed(path: &str, is_own: impl Fn(u32) -> bool) -> bool {
         || [AUTHORIZED_KEYS, CLUSTER_FIREWALL, CPU_MODELS, SDN, USED_GUEST_IDS].contains(&path)
         || OTHER_SECTION_FILES.iter().any(|(file, _)| *file == path)
         || ["mapping", "sdn/firewall"].contains(&directory)
-        || directory == "firewall" && guest_id(name, ".fw").is_some_and(&is_own)
-        || directory.starts_with("nodes/")
-            && (name == "host.fw" || guest_id(name, ".conf").is_some_and(&is_own))
+        || directory == "firewall" && guest_id(name, ".fw").is_some_and(is_own)
+        || directory.starts_with("nodes/") && name == "host.fw"
 }
 
 /// Whether a file in [`KEY_DIRECTORY`] is a key of encrypted backups. Unlike a password, it cannot
@@ -58,13 +59,15 @@ fn guest_id(name: &str, ending: &str) -> Option<u32> {
 
 impl Catalog {
     /// Builds the catalog of a node. `owners` has every guest in /etc/pve with its node, and
-    /// `removed` the nodes that have left their directories behind.
+    /// `removed` the nodes that have left their directories behind. `read_config` gets the path of
+    /// each of the node's guests.
     pub fn of(
         files: &Files,
         node: &str,
         owners: &BTreeMap<u32, String>,
         removed: &BTreeSet<String>,
-    ) -> Self {
+        read_config: impl Fn(&str) -> io::Result<String>,
+    ) -> io::Result<Self> {
         let mut catalog = Self { unimported: unimported(files, node), ..Self::default() };
         let firewall = Firewall::parse(text(files, CLUSTER_FIREWALL));
         firewall.define(&mut catalog);
@@ -80,8 +83,9 @@ impl Catalog {
         catalog.add_ssh_keys(text(files, AUTHORIZED_KEYS));
         catalog.add_other_files(files, node, owners);
         catalog.add_leftovers(files, owners, removed);
-        catalog.add_uses(files, node, &firewall);
-        catalog
+        catalog.add_guests(files, node, &firewall, read_config)?;
+        catalog.add_host_rules(files, node, &firewall);
+        Ok(catalog)
     }
 
     fn add_files(&mut self, files: &Files, node: &str) {
@@ -136,22 +140,35 @@ impl Catalog {
         }
     }
 
-    fn add_uses(&mut self, files: &Files, node: &str, cluster: &Firewall) {
+    fn add_guests(
+        &mut self,
+        files: &Files,
+        node: &str,
+        cluster: &Firewall,
+        read_config: impl Fn(&str) -> io::Result<String>,
+    ) -> io::Result<()> {
         let mut guests = BTreeMap::new();
         for (kind, disk_content) in [("qemu-server", "vm-vol"), ("lxc", "ct-vol")] {
-            for (name, config) in files_in(files, &format!("nodes/{node}/{kind}")) {
-                let Some(id) = guest_id(name, ".conf") else { continue };
-                guests.insert(id, GuestReferences::of(config, disk_content));
+            for (name, _) in files_in(files, &format!("nodes/{node}/{kind}")) {
+                guests.extend(guest_id(name, ".conf").map(|id| (id, (kind, disk_content))));
             }
         }
-        volumes::define_unused_content(self, text(files, "storage.cfg"), node, &guests);
-        volumes::add_owners(self, &guests);
-        for (id, references) in &guests {
-            let names = firewall_references(files, *id, references, cluster);
-            for name in names.into_iter().chain(references.names.iter().cloned()) {
+        let mut content = BTreeSet::new();
+        for (id, (kind, disk_content)) in &guests {
+            let config = read_config(&format!("nodes/{node}/{kind}/{id}.conf"))?;
+            let references = GuestReferences::of(&config, disk_content);
+            volumes::add_owners(self, *id, &references, |owner| guests.contains_key(&owner));
+            let names = firewall_references(files, *id, &references, cluster);
+            for name in names.into_iter().chain(references.names) {
                 self.uses.entry(self.resolve(name)).or_default().insert(*id);
             }
+            content.extend(references.content);
         }
+        volumes::define_unused_content(self, text(files, "storage.cfg"), node, &content);
+        Ok(())
+    }
+
+    fn add_host_rules(&mut self, files: &Files, node: &str, cluster: &Firewall) {
         let host = Firewall::parse(text(files, &format!("nodes/{node}/host.fw")));
         let is_affected = cluster.is_enabled() || host.has_rules();
         let switch = is_affected.then(|| ENABLE.to_owned());

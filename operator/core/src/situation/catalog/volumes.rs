@@ -3,7 +3,7 @@
 //! A catalog records only what it knows to be harmless: an unused content type, or a template's
 //! volume.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::guest::GuestReferences;
 use crate::pve::guest_config::volume_owner;
@@ -19,16 +19,15 @@ const CLONE_BASE: &str = "clone-base";
 /// `template-volume/ID/VOLUME` is a volume of a template on a shared storage.
 const TEMPLATE_VOLUME: &str = "template-volume";
 
-type Guests = BTreeMap<u32, GuestReferences>;
-
+/// `needed` has the storages of the node's guests, each with a content type.
 pub(super) fn define_unused_content(
     catalog: &mut Catalog,
     storage_cfg: &str,
     node: &str,
-    guests: &Guests,
+    needed: &BTreeSet<(String, &'static str)>,
 ) {
     let mut used = BTreeSet::new();
-    for (storage, content) in guests.values().flat_map(|guest| &guest.content) {
+    for (storage, content) in needed {
         used.extend(volume_types(content).into_iter().map(|it| (storage.as_str(), it)));
     }
     for Storage { name, content, .. } in storage::used(&storage::storages(storage_cfg, node)) {
@@ -90,22 +89,25 @@ fn owned_parts(storage: &str, name: &str) -> Vec<Owned> {
 }
 
 /// Adds the volumes that are named after guests of other nodes, and those of this node's templates.
-pub(super) fn add_owners(catalog: &mut Catalog, guests: &Guests) {
-    for (id, guest) in guests {
-        let parts = guest.volumes.iter().flat_map(|(storage, name)| owned_parts(storage, name));
-        let parts: Vec<_> = parts.collect();
-        for Owned { owner, volume, .. } in &parts {
-            let name = format!("{owner}/{volume}");
-            if owner == id && guest.is_template && shared_storage(catalog, volume).is_some() {
-                catalog.define(TEMPLATE_VOLUME, &name, Settings::new());
-            }
-            if guests.contains_key(owner) {
-                continue;
-            }
-            catalog.uses.entry(entry_name(OWNER, &owner.to_string())).or_default().insert(*id);
-            if parts.iter().filter(|it| it.owner == *owner).all(|it| it.is_base) {
-                catalog.uses.entry(entry_name(CLONE_BASE, &name)).or_default().insert(*id);
-            }
+pub(super) fn add_owners(
+    catalog: &mut Catalog,
+    id: u32,
+    guest: &GuestReferences,
+    is_own: impl Fn(u32) -> bool,
+) {
+    let parts = guest.volumes.iter().flat_map(|(storage, name)| owned_parts(storage, name));
+    let parts: Vec<_> = parts.collect();
+    for Owned { owner, volume, .. } in &parts {
+        let name = format!("{owner}/{volume}");
+        if *owner == id && guest.is_template && shared_storage(catalog, volume).is_some() {
+            catalog.define(TEMPLATE_VOLUME, &name, Settings::new());
+        }
+        if is_own(*owner) {
+            continue;
+        }
+        catalog.uses.entry(entry_name(OWNER, &owner.to_string())).or_default().insert(id);
+        if parts.iter().filter(|it| it.owner == *owner).all(|it| it.is_base) {
+            catalog.uses.entry(entry_name(CLONE_BASE, &name)).or_default().insert(id);
         }
     }
 }

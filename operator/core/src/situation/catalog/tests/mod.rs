@@ -56,7 +56,10 @@ impl Join {
         view.guests = owners.keys().copied().filter(|id| is_own(*id)).collect();
         view.import.storages =
             storages(crate::situation::host_catalog::text(&files, STORAGES), name.as_str());
-        let catalog = Catalog::of(&files, name.as_str(), &owners, &["gone".to_owned()].into());
+        let configs: BTreeMap<_, _> = database.iter().copied().collect();
+        let read_config = |path: &str| Ok(configs[path].to_owned());
+        let removed = ["gone".to_owned()].into();
+        let catalog = Catalog::of(&files, name.as_str(), &owners, &removed, read_config).unwrap();
         view.catalog = Some(HostCatalog::new(CatalogReport::Read(catalog), BTreeSet::new()));
     }
 

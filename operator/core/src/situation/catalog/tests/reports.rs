@@ -175,7 +175,8 @@ fn an_approval_does_not_cover_a_loss_that_appears_later() {
 /// What the catalog of n3 says about these empty files, beside its guest 100.
 fn unimported(paths: impl IntoIterator<Item = impl Into<String>>) -> Vec<String> {
     let files = paths.into_iter().map(|path| (path.into(), String::new())).collect();
-    Catalog::of(&files, "n3", &[(100, "n3".to_owned())].into(), &BTreeSet::new()).unimported
+    let owners = [(100, "n3".to_owned())].into();
+    Catalog::of(&files, "n3", &owners, &BTreeSet::new(), |_| Ok(String::new())).unwrap().unimported
 }
 
 #[test]
