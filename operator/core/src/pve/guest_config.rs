@@ -144,6 +144,17 @@ impl GuestConfig {
             .collect()
     }
 
+    /// Whether this is only the beginning of an earlier file, and no edit of it: it ends inside a line, or
+    /// names a parent whose snapshot it has lost.
+    pub(crate) fn is_cut_from(&self, earlier: &Self) -> bool {
+        let Some(rest) = earlier.0.strip_prefix(&self.0) else { return false };
+        let ends_inside_line = !self.0.ends_with('\n') && !rest.starts_with('\n');
+        let lost = &earlier.snapshots() - &self.snapshots();
+        let mut parents = self.0.lines().filter_map(|line| line.strip_prefix("parent:"));
+        ends_inside_line && rest.lines().count() > 1
+            || parents.any(|name| lost.contains(name.trim()))
+    }
+
     /// The volumes of its disks, attached or not, each with its size if that is stated.
     pub(crate) fn disks(&self) -> BTreeMap<&str, Option<&str>> {
         let mut disks = BTreeMap::new();

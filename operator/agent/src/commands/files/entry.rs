@@ -12,7 +12,7 @@ use crate::history::restoration::Edit;
 use crate::history::store::{Kind, Store, Version};
 use crate::ports::Content;
 
-/// Proxmox VE deletes a storage's secrets at most this long before its entry.
+/// Proxmox VE deletes a storage's secrets, or disables a user, at most this long before it removes the entry.
 const ONE_REMOVAL_SECS: i64 = 10;
 
 /// What the restore of an entry does.
@@ -87,8 +87,15 @@ fn last_change(selection: &Selection<'_>, path: &str, typed: &str) -> anyhow::Re
     let store = selection.index.store;
     for pair in versions.windows(2).rev() {
         let [old, new] = [store.content(pair.first())?, store.content(pair.last())?];
-        let changed = entries::changed(path, &old.into_bytes(), &new.into_bytes());
-        if changed.iter().any(|entry| is_named(entry, typed)) {
+        let [old, new] = [old, new].map(Content::into_bytes);
+        if entries::changed(path, &old, &new).iter().any(|entry| is_named(entry, typed)) {
+            let is_one_removal = pair[1].writing.time_secs - pair[0].writing.time_secs
+                <= ONE_REMOVAL_SECS
+                && entries::is_disabled_user(&old, typed)
+                && entries::named(path, &[&new], typed).is_empty();
+            if is_one_removal && has_disabled(store, versions, &pair[0], typed)? {
+                return Ok(pair[0].id);
+            }
             ensure!(
                 pair[1].batch > store.state()?.joined_batch,
                 "{typed} has not changed since this node joined its cluster; another node may have \
@@ -101,6 +108,18 @@ fn last_change(selection: &Selection<'_>, path: &str, typed: &str) -> anyhow::Re
         "this node's history has no change of {typed} in {target}; `{}` names the entries that have changed",
         target.command("log")
     )
+}
+
+/// Whether a version in which this user is disabled follows one in which the user is enabled.
+fn has_disabled(
+    store: &Store,
+    versions: &[Version],
+    version: &Version,
+    typed: &str,
+) -> anyhow::Result<bool> {
+    let before = store.content(versions.iter().rfind(|it| it.id < version.id))?.into_bytes();
+    let has_existed = !entries::named(&version.path, &[&before], typed).is_empty();
+    Ok(has_existed && !entries::is_disabled_user(&before, typed))
 }
 
 /// Brings back the password and the keys that a storage had at a version of storage.cfg. Without its

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::{io, thread};
 
+use jiff::tz::TimeZone;
 use pvecm_core::pve::latin1;
 use pvecm_core::pve::outside_copy::held_guests::DamagedList;
 use pvecm_core::pve::outside_copy::hold::{Hold, Write, is_held_file};
@@ -25,10 +26,12 @@ pub(crate) fn hold_in<'a>(files: impl Iterator<Item = (&'a str, &'a Content)>) -
             texts.insert(path.to_owned(), text);
         }
     }
-    Hold::new(texts).map_err(|DamagedList(path)| {
+    let mut hold = Hold::new(texts).map_err(|DamagedList(path)| {
         let path = format!("/etc/pve/{path}");
         io::Error::other(format!("{path} is damaged; run `pvecmctl files restore {path}`"))
-    })
+    })?;
+    hold.zone = TimeZone::system();
+    Ok(hold)
 }
 
 pub(crate) fn read_hold(host: &Host) -> io::Result<Hold> {

@@ -1,21 +1,54 @@
 //! Finds the newest backup of a held guest whose disks are missing.
 
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+
 use super::hold::Guest;
 use super::inventory::{Listing, NodeVolumes};
+use crate::pve::guest_config::{option, without_number};
 
-/// The time of a backup of this guest, as digits that sort. vzdump names a file in the node's local
+/// The time of a backup of this guest, in seconds since 1970. vzdump names a file in the node's local
 /// time, and Proxmox Backup Server uses UTC.
-fn time_of(volume: &str, guest: &Guest<'_>) -> Option<String> {
+fn time_of(volume: &str, guest: &Guest<'_>, zone: &TimeZone) -> Option<i64> {
     let (_, name) = volume.split_once(":backup/")?;
     let id = guest.id;
-    let starts = if guest.is_container {
-        [format!("vzdump-lxc-{id}-"), format!("ct/{id}/")]
-    } else {
-        [format!("vzdump-qemu-{id}-"), format!("vm/{id}/")]
+    let [file, group] = if guest.is_container { ["lxc", "ct"] } else { ["qemu", "vm"] };
+    let forms = [
+        (format!("vzdump-{file}-{id}-"), "%Y_%m_%d-%H_%M_%S", zone),
+        (format!("{group}/{id}/"), "%Y-%m-%dT%H:%M:%S", &TimeZone::UTC),
+    ];
+    forms.iter().find_map(|(start, format, zone)| {
+        let time = DateTime::strptime(format, name.strip_prefix(start)?.get(..19)?).ok()?;
+        Some(zone.to_timestamp(time).ok()?.as_second())
+    })
+}
+
+/// The slots whose disks no backup has. A container's mount points are left out by default.
+fn excluded_slots<'a>(guest: &'a Guest<'_>) -> Vec<&'a str> {
+    let is_excluded = |(key, value): &(&str, &str)| match option(value, "backup") {
+        Some(flag) => ["0", "no", "off", "false"].contains(&flag),
+        None => without_number(key) == "mp" && !value.starts_with('/'),
     };
-    let time = starts.iter().find_map(|start| name.strip_prefix(start))?;
-    let digits: String = time.chars().take(19).filter(char::is_ascii_digit).collect();
-    (digits.len() == 14).then_some(digits)
+    guest.config.settings().filter(is_excluded).map(|(key, _)| key).collect()
+}
+
+/// Restores a backup in place.
+fn command(guest: &Guest<'_>, volume: &str) -> String {
+    let id = guest.id;
+    let value = |wanted| guest.config.settings().find(|(key, _)| *key == wanted).map(|(_, it)| it);
+    let storage = value("rootfs").and_then(|value| value.split_once(':'));
+    let storage = storage.map(|(name, _)| name.trim_start_matches("volume="));
+    let (program, restore) = match storage.and_then(|name| shlex::try_quote(name).ok()) {
+        Some(storage) => {
+            ("pct", format!("pct restore {id} {volume} --storage {storage} --force 1"))
+        }
+        None => ("qm", format!("qmrestore {volume} {id} --force 1")),
+    };
+    if value("protection") == Some("1") {
+        format!("{program} set {id} --protection 0 && {restore}")
+    } else {
+        restore
+    }
 }
 
 /// The volumes in a node's listings that may be backups of this guest.
@@ -35,29 +68,42 @@ fn candidates<'a>(guest: &Guest<'_>, volumes: &'a NodeVolumes) -> Vec<&'a str> {
 
 /// Names the newest backup that the guest's node lists. A restore replaces all disks, so its command is
 /// given only if `has_other_disks` is false.
-pub(super) fn advice(guest: &Guest<'_>, volumes: &NodeVolumes, has_other_disks: bool) -> String {
+pub(super) fn advice(
+    guest: &Guest<'_>,
+    volumes: &NodeVolumes,
+    has_other_disks: bool,
+    zone: &TimeZone,
+) -> String {
     let Guest { id, node, .. } = guest;
     let backups = candidates(guest, volumes).into_iter();
-    let newest = backups.filter_map(|volume| Some((time_of(volume, guest)?, volume))).max();
-    let Some(volume) = newest.and_then(|(_, volume)| shlex::try_quote(volume).ok()) else {
+    let newest = backups.filter_map(|volume| Some((time_of(volume, guest, zone)?, volume))).max();
+    let Some((time, Ok(volume))) = newest.map(|(time, it)| (time, shlex::try_quote(it))) else {
         let mut failed = volumes.iter().filter(|(_, it)| matches!(it, Listing::Failed(_)));
         return match failed.next() {
             Some((storage, _)) => format!("{node} cannot list {storage}, which may have a backup"),
             None => format!("{node} lists no backup of it"),
         };
     };
-    if has_other_disks {
+    let created = guest.config.creation_time().and_then(|secs| secs.parse::<i64>().ok());
+    if created.is_some_and(|created| time < created) {
         return format!(
-            "its newest backup is {volume}. A restore would also replace the disks that it still has, so \
-             restore that backup as a new guest, and move the missing disk from there"
+            "{node} lists no backup of it; {volume} is older than the guest, so it is of an earlier guest \
+             with this ID"
         );
     }
-    let root = guest.config.settings().find(|(key, _)| *key == "rootfs");
-    let storage = root.and_then(|(_, value)| value.split_once(':')).map(|(storage, _)| storage);
-    let storage = storage.map(|name| name.trim_start_matches("volume="));
-    let command = match storage.and_then(|name| shlex::try_quote(name).ok()) {
-        Some(storage) => format!("pct restore {id} {volume} --storage {storage} --force 1"),
-        None => format!("qmrestore {volume} {id} --force 1"),
+    let lacks = match excluded_slots(guest).as_slice() {
+        [] => String::new(),
+        slots => format!(". Its backups leave out {}", slots.join(", ")),
     };
-    format!("`{command}` on {node} restores its newest backup")
+    if has_other_disks {
+        return format!(
+            "its newest backup is {volume}. A restore would also replace the disks that it may still have, \
+             so restore that backup as a new guest, and move the missing disk from there{lacks}"
+        );
+    }
+    format!(
+        "`{}` on {node} restores its newest backup, with the settings of that time. `pvecmctl files \
+         restore {id}` there then offers its later settings{lacks}",
+        command(guest, &volume)
+    )
 }

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::tz::TimeZone;
+
 use super::backup_job::{self, BackupJob};
 use super::held_guests::{DamagedList, HeldList, is_part_of_list};
 use super::storage::STORAGES;
@@ -70,10 +72,12 @@ pub struct Release {
 }
 
 /// The texts of the files for which [`Hold::reads`] is true.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Hold {
     files: BTreeMap<String, String>,
     list: HeldList,
+    /// The time zone in which vzdump names its files.
+    pub zone: TimeZone,
 }
 
 impl Hold {
@@ -87,7 +91,7 @@ impl Hold {
 
     /// Fails if the list of the held guests is damaged.
     pub fn new(files: BTreeMap<String, String>) -> Result<Self, DamagedList> {
-        Ok(Self { list: HeldList::read(&files)?, files })
+        Ok(Self { list: HeldList::read(&files)?, files, zone: TimeZone::UTC })
     }
 
     /// An agent of version 0.2.0 releases only the HA resources, so any of the files counts.

@@ -79,10 +79,11 @@ impl<'a> Indexed<'a> {
         Self { listings, sizes }
     }
 
+    /// A storage that is disabled or cannot be listed may still have it.
     fn may_have(&self, volume: &str) -> bool {
         let key = storage_and_name(volume);
         self.sizes.contains_key(&key)
-            || matches!(self.listings.get(key.0), Some(Listing::Failed(_)))
+            || !matches!(self.listings.get(key.0), Some(Listing::Volumes(_)))
     }
 }
 
@@ -252,7 +253,7 @@ impl Hold {
         }
         if lacks_disk {
             let has_other_disks = disks.keys().any(|disk| volumes.may_have(disk));
-            found.push(guest_backup::advice(guest, volumes.listings, has_other_disks));
+            found.push(guest_backup::advice(guest, volumes.listings, has_other_disks, &self.zone));
         }
         found
     }

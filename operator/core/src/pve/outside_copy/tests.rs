@@ -454,3 +454,21 @@ fn a_guest_without_its_disk_is_listed_with_its_newest_backup() {
     let obstacle = &restored.inventory(&format!("{TABLE}{backups}")).obstacles[&100];
     assert!(obstacle.contains("2026_03_02") && !obstacle.contains("--force"), "{obstacle}");
 }
+
+#[test]
+fn the_advice_to_restore_a_backup_fits_the_guest() {
+    let backup = "local:backup/vzdump-qemu-100-2026_03_02-02_00_00.vma vma backup 9 100\n";
+    for (line, expected, has_command) in [
+        ("scsi1: disabled:100/vm-100-disk-1.raw", "disks that it may still have", false),
+        ("meta: ctime=1772416801", "of an earlier guest", false),
+        ("meta: ctime=1772416799", "`pvecmctl files restore 100`", true),
+        ("scsi1: local:100/vm-100-disk-1.raw,backup=0", "Its backups leave out scsi1", true),
+        ("protection: 1", "`qm set 100 --protection 0 && qmrestore ", true),
+    ] {
+        let mut restored = Restored::new();
+        restored.0.get_mut(COPIED[0].0).unwrap().extend([line, "\n"]);
+        let obstacle = &restored.inventory(backup).obstacles[&100];
+        assert!(obstacle.contains(expected), "{obstacle}");
+        assert_eq!(obstacle.contains("--force"), has_command, "{obstacle}");
+    }
+}

@@ -1,4 +1,4 @@
-//! The history's own file is damaged.
+//! A configuration or the history's own file is damaged.
 
 use std::fs;
 
@@ -40,4 +40,21 @@ fn an_empty_file_is_a_lost_history_and_no_new_one() {
     assert!(node.problems().contains("Its file was empty at"));
     assert!(run(&node, "status").contains("history.db was empty at"));
     assert!(run(&node, "log storage.cfg").contains("present"));
+}
+
+#[test]
+fn a_file_that_is_cut_off_among_its_snapshots_returns_whole() {
+    let own = vm("web", 1024);
+    let whole =
+        format!("{own}parent: c\n\n[a]\n{own}\n[b]\n{own}parent: a\n\n[c]\n{own}parent: b\n");
+    let second = whole.find("[b]").unwrap();
+    for lengths in [&[second][..], &[second + 9], &[whole.len() - 20], &[second, 0]] {
+        let mut node = Node::new();
+        node.save(GUEST, &whole);
+        for length in lengths {
+            node.save(GUEST, &whole[..*length]);
+        }
+        let output = run(&node, "restore 100");
+        assert_eq!(node.read(GUEST), file(&whole), "{lengths:?}: {output}");
+    }
 }

@@ -47,3 +47,14 @@ fn an_entry_that_is_unknown_new_or_ambiguous_changes_nothing() {
     }
     assert_eq!((node.read("user.cfg"), node.read(KEY)), (file(present), Content::Absent));
 }
+
+#[test]
+fn a_deleted_user_does_not_return_as_the_deletion_has_disabled_it() {
+    let mut node = Node::new();
+    let anna = "user:anna@pve:1:0::::::\n";
+    for text in [anna, "user:anna@pve:0:0::::::\n", "\n"] {
+        node.save("user.cfg", text);
+    }
+    run(&node, "restore user.cfg --entry anna@pve");
+    assert_eq!(node.read("user.cfg"), file(&format!("{anna}\n")));
+}

@@ -45,7 +45,7 @@ fn entries(path: &str, text: &str) -> Entries {
         return access::entries(text);
     } else if SECTION_FILES.contains(&path) {
         for (name, range) in section_ranges(text) {
-            let lines = text[range].lines().map(|line| line.trim().to_owned());
+            let lines = text[range].lines().map(with_sorted_list);
             entries.entry(name).or_default().extend(lines.filter(|line| !line.is_empty()));
         }
     } else if path == "datacenter.cfg" {
@@ -57,6 +57,16 @@ fn entries(path: &str, text: &str) -> Entries {
         }
     }
     entries
+}
+
+/// Proxmox VE writes lists such as `content` and `nodes` in another order each time.
+fn with_sorted_list(line: &str) -> String {
+    let Some((key, value)) = line.trim().split_once(char::is_whitespace) else {
+        return line.trim().to_owned();
+    };
+    let mut items: Vec<&str> = value.trim().split(',').collect();
+    items.sort_unstable();
+    format!("{key} {}", items.join(","))
 }
 
 /// Each section with its bytes. A section ends at an empty line, as it does for Proxmox VE.
@@ -102,6 +112,12 @@ pub fn named(path: &str, versions: &[&[u8]], typed: &str) -> Vec<String> {
     let names: BTreeSet<String> = all.map(|(entry, _)| entry).collect();
     let most = if path == access::FILE { usize::MAX } else { 1 };
     names.into_iter().filter(|entry| is_named(entry, typed)).take(most).collect()
+}
+
+/// Whether user.cfg has this user, and has it disabled. That is the first write of `pveum user delete`.
+pub fn is_disabled_user(file: &[u8], typed: &str) -> bool {
+    let start = format!("user:{}:0:", typed.trim_start_matches("user:"));
+    String::from_utf8_lossy(file).lines().any(|line| line.starts_with(&start))
 }
 
 /// Whether Proxmox VE deletes a file together with an entry of storage.cfg. It has a password or a key.

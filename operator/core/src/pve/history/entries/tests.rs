@@ -57,6 +57,7 @@ fn a_change_is_named_by_its_keys_or_entries_and_never_by_a_secret() {
         (guest, "cores: 1\n", "cores: 1\n[PENDING]\ncores: 2\n", "cores"),
         (guest, "cores: 1\n", "cores: 1\nlock: snapshot\n[a]\ncores: 1\n", "lock snapshots"),
         ("jobs.cfg", "vzdump: a\n\tall 1\n\nvzdump: b\n", "vzdump: b\n\nvzdump: a\n", "vzdump:a"),
+        ("storage.cfg", "dir: a\n\tcontent iso,images\n", "dir: a\n\tcontent images,iso\n", ""),
         ("user.cfg", USERS, &without_permission, "user:anna@pve"),
         ("datacenter.cfg", "keyboard: de\n", "keyboard: en-us\n", "keyboard"),
         ("priv/storage/nas.pw", "old: secret", "new: secret", ""),

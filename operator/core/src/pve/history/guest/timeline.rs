@@ -151,7 +151,9 @@ impl Timeline {
         if let Some(file) = &mut step.file {
             self.unsettle_first_fragments(file);
             let earlier = self.settled_files_of(file.guest).next_back();
-            file.is_fragment = earlier.is_some_and(|it| file.settings.is_fragment_of(&it.settings));
+            file.is_fragment = earlier.is_some_and(|it| {
+                file.settings.is_fragment_of(&it.settings) || file.config.is_cut_from(&it.config)
+            });
             // A guest can hibernate, or keep the lock of a failed task, for longer than the history goes
             // back. That version then has to stand for it.
             let stands_in = |lock| earlier.is_none() && HARMLESS_LOCKS.contains(&lock);
