@@ -144,14 +144,19 @@ impl GuestConfig {
             .collect()
     }
 
-    /// Whether this is only the beginning of an earlier file, and no edit of it: it ends inside a line, or
-    /// names a parent whose snapshot it has lost.
+    /// Whether this is only the beginning of an earlier file, and no edit of it: it ends inside a line or
+    /// a snapshot, or names a parent whose snapshot it has lost.
     pub(crate) fn is_cut_from(&self, earlier: &Self) -> bool {
-        let Some(rest) = earlier.0.strip_prefix(&self.0) else { return false };
-        let ends_inside_line = !self.0.ends_with('\n') && !rest.starts_with('\n');
-        let lost = &earlier.snapshots() - &self.snapshots();
+        let rest = earlier.0.strip_prefix(&self.0).unwrap_or_default();
+        if self.0.is_empty() || rest.trim().is_empty() {
+            return false;
+        }
+        let next_line = if self.0.ends_with('\n') { Some(rest) } else { rest.strip_prefix('\n') };
+        let Some(next_line) = next_line else { return true };
+        let kept = self.snapshots();
+        let lost = &earlier.snapshots() - &kept;
         let mut parents = self.0.lines().filter_map(|line| line.strip_prefix("parent:"));
-        ends_inside_line && rest.lines().count() > 1
+        !kept.is_empty() && !next_line.starts_with(['\n', '['])
             || parents.any(|name| lost.contains(name.trim()))
     }
 

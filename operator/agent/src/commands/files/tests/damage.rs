@@ -42,13 +42,39 @@ fn an_empty_file_is_a_lost_history_and_no_new_one() {
     assert!(run(&node, "log storage.cfg").contains("present"));
 }
 
+/// A guest's file in the order in which Proxmox VE writes it.
+fn with_snapshots(memory: u32, snapshots: &[&str]) -> String {
+    let section = |parent: Option<&&str>| {
+        let parent = parent.map(|name| format!("parent: {name}\n")).unwrap_or_default();
+        format!(
+            "memory: {memory}\nmeta: ctime=17\n{parent}scsi0: nas:vm-100-disk-0\nsmbios1: uuid=ab\nvmgenid: cd\n"
+        )
+    };
+    let mut text = section(snapshots.last());
+    for (at, name) in snapshots.iter().enumerate() {
+        text.extend([format!("\n[{name}]\n"), section(snapshots[..at].last())]);
+    }
+    text
+}
+
 #[test]
-fn a_file_that_is_cut_off_among_its_snapshots_returns_whole() {
-    let own = vm("web", 1024);
-    let whole =
-        format!("{own}parent: c\n\n[a]\n{own}\n[b]\n{own}parent: a\n\n[c]\n{own}parent: b\n");
-    let second = whole.find("[b]").unwrap();
-    for lengths in [&[second][..], &[second + 9], &[whole.len() - 20], &[second, 0]] {
+fn a_file_that_is_cut_off_anywhere_returns_whole_and_with_its_last_edit() {
+    let whole = with_snapshots(128, &["a", "b"]);
+    for length in 0..whole.len() - 1 {
+        let mut node = Node::new();
+        for text in [&with_snapshots(32, &["a", "b"]), &whole, &whole[..length]] {
+            node.write(GUEST, text);
+            node.poll();
+        }
+        let output = run(&node, "restore 100");
+        assert_eq!(node.read(GUEST), file(&whole), "{}: {output}", &whole[..length]);
+    }
+}
+
+#[test]
+fn a_file_that_is_cut_in_its_last_line_and_then_emptied_returns_whole() {
+    let whole = with_snapshots(128, &[]);
+    for lengths in [&[whole.len() - 2][..], &[whole.len() - 2, 0]] {
         let mut node = Node::new();
         node.save(GUEST, &whole);
         for length in lengths {

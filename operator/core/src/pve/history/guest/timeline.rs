@@ -90,7 +90,9 @@ impl Step {
     pub(super) fn is_edit_of(&self, earlier: &Self) -> bool {
         match (&self.file, &earlier.file) {
             (Some(new), Some(old)) => {
-                new.guest != old.guest || !new.settings.differences(&old.settings).is_empty()
+                new.is_fragment
+                    || new.guest != old.guest
+                    || !new.settings.differences(&old.settings).is_empty()
             }
             (new, old) => new.is_some() != old.is_some(),
         }
@@ -137,23 +139,27 @@ impl Timeline {
         let file = file.map(|(path, bytes)| {
             let config = GuestConfig::new(bytes);
             let settings = Settings::new(&config);
-            let guest = self.identities.identify(&config, &settings, is_container(path), sight);
+            // A UUID or a time that is cut short would look like that of another guest.
+            let whole = self.present().and_then(|it| self.settled_files_of(it.guest).next_back());
+            let damaged = whole.filter(|it| config.is_cut_from(&it.config)).map(|it| it.guest);
+            let guest = damaged.unwrap_or_else(|| {
+                self.identities.identify(&config, &settings, is_container(path), sight)
+            });
             GuestFile {
                 version,
                 path: path.to_owned(),
                 config,
                 guest,
                 settings,
-                is_fragment: false,
+                is_fragment: damaged.is_some(),
             }
         });
         let mut step = Step { version, time_secs, file, sight, is_settled: true, task: None };
         if let Some(file) = &mut step.file {
             self.unsettle_first_fragments(file);
             let earlier = self.settled_files_of(file.guest).next_back();
-            file.is_fragment = earlier.is_some_and(|it| {
-                file.settings.is_fragment_of(&it.settings) || file.config.is_cut_from(&it.config)
-            });
+            file.is_fragment |=
+                earlier.is_some_and(|it| file.settings.is_fragment_of(&it.settings));
             // A guest can hibernate, or keep the lock of a failed task, for longer than the history goes
             // back. That version then has to stand for it.
             let stands_in = |lock| earlier.is_none() && HARMLESS_LOCKS.contains(&lock);
