@@ -118,7 +118,7 @@ complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fis
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from diff" -s h -l help -d 'Print help'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from restore" -l at -d 'The state at this time, such as 14:05, "2026-03-01 14:05" or "2 hours ago"' -r
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from restore" -l version -d 'The state right after this version, by its number in `files log`' -r
-complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from restore" -l entry -d 'Only this entry of storage.cfg, jobs.cfg or user.cfg. The others keep their later edits' -r
+complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from restore" -l entry -d 'Only this storage, job or user of the file' -r
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from restore" -l as-id -d 'Create a new guest with this ID from a guest\'s configuration, without its disks' -r
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from restore" -l lost -d 'The versions that a merge of databases has dropped'
 complete -c pvecm-agent -n "__fish_pvecm_agent_using_subcommand files; and __fish_seen_subcommand_from restore" -l delete -d 'Also delete the files that did not exist then'

@@ -36,7 +36,7 @@ const NONE: Option<&str> = None;
 
 /// The namespaces are those of this thread, so nothing here may use another one.
 pub fn rehearse(host: &Host, cluster: &str) -> Result<()> {
-    ensure!(process::id() == 2, "only the agent runs this; use `pvecmctl copy verify` instead");
+    ensure!(process::id() == 2, "only the agent runs this; use `pvecmctl copy write` instead");
     let copy = unpack(io::stdin().lock())?;
     let mut nodes = copy.nodes(cluster)?;
     let node = nodes.take(&hostname()).or(nodes.pop_first()).context("the copy has no node")?;
