@@ -17,7 +17,7 @@ pub fn read_catalog(host: &Host, removed: &BTreeSet<String>) -> io::Result<Catal
     let owners = host.node_files.guests()?;
     let read = |path: &str| {
         let bytes = host.guest_files.read_path(path)?.unwrap_or_default();
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
+        io::Result::Ok(String::from_utf8_lossy(&bytes).into_owned())
     };
     let mut files = Files::new();
     for directory in directories(&node) {

@@ -8,7 +8,8 @@ use anyhow::{Context as _, Result, bail, ensure};
 use pvecm_core::pve::guest_import::listed;
 use pvecm_core::pve::history::paths::cluster_lock;
 use pvecm_core::pve::outside_copy::hold::{HELD_FILES, Hold};
-use pvecm_core::pve::outside_copy::inventory::{Inventory, NodeVolumes};
+use pvecm_core::pve::outside_copy::inventory::Inventory;
+use pvecm_core::pve::outside_copy::listing::NodeVolumes;
 
 use crate::commands::files::ask_on_terminal;
 use crate::host::outside_copy::hold::{list_volumes, read_hold, write_all};

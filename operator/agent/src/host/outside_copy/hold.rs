@@ -4,11 +4,14 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::{io, thread};
 
+use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use pvecm_core::pve::latin1;
+use pvecm_core::pve::outside_copy::files::Write;
 use pvecm_core::pve::outside_copy::held_guests::DamagedList;
-use pvecm_core::pve::outside_copy::hold::{Hold, Write, is_held_file};
-use pvecm_core::pve::outside_copy::inventory::{HoldReport, Listing, NodeVolumes};
+use pvecm_core::pve::outside_copy::hold::{Hold, is_held_file};
+use pvecm_core::pve::outside_copy::inventory::HoldReport;
+use pvecm_core::pve::outside_copy::listing::{Listing, NodeVolumes};
 
 use super::database::{read_files, with_snapshot};
 use crate::ports::{Content, Host};
@@ -30,8 +33,16 @@ pub(crate) fn hold_in<'a>(files: impl Iterator<Item = (&'a str, &'a Content)>) -
         let path = format!("/etc/pve/{path}");
         io::Error::other(format!("{path} is damaged; run `pvecmctl files restore {path}`"))
     })?;
-    hold.zone = TimeZone::system();
+    hold.backup_time = |time| backup_time(time, &TimeZone::system());
     Ok(hold)
+}
+
+/// vzdump names a file in the node's local time, and Proxmox Backup Server uses UTC.
+fn backup_time(time: &str, local: &TimeZone) -> Option<i64> {
+    let forms = [("%Y_%m_%d-%H_%M_%S", local), ("%Y-%m-%dT%H:%M:%S", &TimeZone::UTC)];
+    forms.into_iter().find_map(|(format, zone)| {
+        Some(zone.to_timestamp(DateTime::strptime(format, time).ok()?).ok()?.as_second())
+    })
 }
 
 pub(crate) fn read_hold(host: &Host) -> io::Result<Hold> {
@@ -107,4 +118,16 @@ pub(crate) fn ask_for_report(host: &Host) -> HoldReport {
         effects: Vec::new(),
         of_node: vec![format!("The held guests cannot be read: {error}.")],
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_name_of_a_file_has_the_local_time() {
+        let zone = TimeZone::fixed(jiff::tz::offset(1));
+        assert_eq!(backup_time("1970_01_01-01_00_05", &zone), Some(5));
+        assert_eq!(backup_time("1970-01-01T01:00:05", &zone), Some(3605));
+    }
 }

@@ -1,26 +1,16 @@
 //! Finds the newest backup of a held guest whose disks are missing.
 
-use jiff::civil::DateTime;
-use jiff::tz::TimeZone;
-
-use super::hold::Guest;
-use super::inventory::{Listing, NodeVolumes};
+use super::files::Guest;
+use super::listing::{Listing, NodeVolumes};
 use crate::pve::guest_config::{option, without_number};
 
-/// The time of a backup of this guest, in seconds since 1970. vzdump names a file in the node's local
-/// time, and Proxmox Backup Server uses UTC.
-fn time_of(volume: &str, guest: &Guest<'_>, zone: &TimeZone) -> Option<i64> {
+/// The time in the name of a backup of this guest.
+fn time_of<'a>(volume: &'a str, guest: &Guest<'_>) -> Option<&'a str> {
     let (_, name) = volume.split_once(":backup/")?;
     let id = guest.id;
     let [file, group] = if guest.is_container { ["lxc", "ct"] } else { ["qemu", "vm"] };
-    let forms = [
-        (format!("vzdump-{file}-{id}-"), "%Y_%m_%d-%H_%M_%S", zone),
-        (format!("{group}/{id}/"), "%Y-%m-%dT%H:%M:%S", &TimeZone::UTC),
-    ];
-    forms.iter().find_map(|(start, format, zone)| {
-        let time = DateTime::strptime(format, name.strip_prefix(start)?.get(..19)?).ok()?;
-        Some(zone.to_timestamp(time).ok()?.as_second())
-    })
+    let starts = [format!("vzdump-{file}-{id}-"), format!("{group}/{id}/")];
+    starts.iter().find_map(|start| name.strip_prefix(start))?.get(..19)
 }
 
 /// The slots whose disks no backup has. A container's mount points are left out by default.
@@ -72,11 +62,12 @@ pub(super) fn advice(
     guest: &Guest<'_>,
     volumes: &NodeVolumes,
     has_other_disks: bool,
-    zone: &TimeZone,
+    backup_time: fn(&str) -> Option<i64>,
 ) -> String {
     let Guest { id, node, .. } = guest;
     let backups = candidates(guest, volumes).into_iter();
-    let newest = backups.filter_map(|volume| Some((time_of(volume, guest, zone)?, volume))).max();
+    let newest =
+        backups.filter_map(|volume| Some((backup_time(time_of(volume, guest)?)?, volume))).max();
     let Some((time, Ok(volume))) = newest.map(|(time, it)| (time, shlex::try_quote(it))) else {
         let mut failed = volumes.iter().filter(|(_, it)| matches!(it, Listing::Failed(_)));
         return match failed.next() {

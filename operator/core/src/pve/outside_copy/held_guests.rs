@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::hold::{Guest, Write};
+use super::files::{Guest, Write};
 use crate::pve::guest_config::GuestConfig;
 use crate::pve::history::guest::is_same_guest;
 

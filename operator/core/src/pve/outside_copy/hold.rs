@@ -3,9 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::tz::TimeZone;
-
 use super::backup_job::{self, BackupJob};
+use super::files::{Guest, Write};
 use super::held_guests::{DamagedList, HeldList, is_part_of_list};
 use super::storage::STORAGES;
 use crate::pve::guest_config::GuestConfig;
@@ -42,23 +41,11 @@ pub fn is_held_file(path: &str) -> bool {
     HELD_FILES.iter().any(|file| file.path == path || file.held == path)
 }
 
-/// A guest's present configuration.
-#[derive(Debug)]
-pub(super) struct Guest<'a> {
-    pub id: u32,
-    pub node: &'a str,
-    pub is_container: bool,
-    pub config: GuestConfig,
-}
-
 /// The guests that stay held, each with its node.
 type Staying<'a> = BTreeMap<u32, &'a str>;
 
 /// The entries of a file by their IDs.
 type Entries<'a> = BTreeMap<&'a str, Section<'a>>;
-
-/// A file's new text. `None` removes it.
-pub type Write = (String, Option<String>);
 
 /// What the release of some guests does.
 #[derive(Debug, Default)]
@@ -76,8 +63,8 @@ pub struct Release {
 pub struct Hold {
     files: BTreeMap<String, String>,
     list: HeldList,
-    /// The time zone in which vzdump names its files.
-    pub zone: TimeZone,
+    /// Turns the time in a backup's name into seconds since 1970, which takes the host's time zone.
+    pub backup_time: fn(&str) -> Option<i64>,
 }
 
 impl Hold {
@@ -91,7 +78,7 @@ impl Hold {
 
     /// Fails if the list of the held guests is damaged.
     pub fn new(files: BTreeMap<String, String>) -> Result<Self, DamagedList> {
-        Ok(Self { list: HeldList::read(&files)?, files, zone: TimeZone::UTC })
+        Ok(Self { list: HeldList::read(&files)?, files, backup_time: |_| None })
     }
 
     /// An agent of version 0.2.0 releases only the HA resources, so any of the files counts.

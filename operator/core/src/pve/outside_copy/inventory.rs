@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::files::Guest;
 use super::guest_backup;
-use super::hold::{Guest, Hold};
+use super::hold::Hold;
+use super::listing::{Listing, NodeVolumes};
 use super::storage::STORAGES;
 use crate::pve::guest_import::listed;
 use crate::pve::history::guest::keys;
@@ -16,51 +18,8 @@ use crate::pve::sections::sections;
 /// Storages round a volume up, LVM by as much as one extent.
 const SIZE_TOLERANCE: u64 = 64 << 20;
 
-/// The first line of `pvesm list`.
-const COLUMNS: [&str; 5] = ["Volid", "Format", "Type", "Size", "VMID"];
 /// The types of content that neither a start of a guest nor its restore needs.
 const OTHER_CONTENT: &str = "import none vztmpl";
-
-/// The volumes of a storage, each with its size if that is exact, or why it cannot be listed.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Listing {
-    Volumes(BTreeMap<String, Option<u64>>),
-    Failed(String),
-}
-
-impl Listing {
-    /// Reads the table of `pvesm list`, whose columns are the volume, its format, type, size and guest.
-    pub fn parse(table: &str) -> Self {
-        let mut volumes = BTreeMap::new();
-        for line in table.lines() {
-            let columns: Vec<&str> = line.split_whitespace().collect();
-            if columns.is_empty() || columns == COLUMNS {
-                continue;
-            }
-            let Some((volume, size)) = listed_volume(&columns) else {
-                return Self::Failed("`pvesm list` has printed an unknown line".to_owned());
-            };
-            volumes.insert(volume, size);
-        }
-        Self::Volumes(volumes)
-    }
-}
-
-/// The name of an ISO image may have spaces, and only some volumes have a guest. An estimated size
-/// begins with a tilde, and an unknown one is a dash.
-fn listed_volume(columns: &[&str]) -> Option<(String, Option<u64>)> {
-    let is_size = |it: &str| it == "-" || it.trim_start_matches('~').parse::<u64>().is_ok();
-    let (name, kind, size) = match columns {
-        [name @ .., _, kind, size, guest] if is_size(size) && is_size(guest) => (name, kind, size),
-        [name @ .., _, kind, size] if is_size(size) => (name, kind, size),
-        _ => return None,
-    };
-    let is_volume = name.first()?.contains(':') && kind.starts_with(char::is_alphabetic);
-    is_volume.then(|| (name.join(" "), size.parse().ok()))
-}
-
-/// The listings of one node, by storage.
-pub type NodeVolumes = BTreeMap<String, Listing>;
 
 /// A node's listings, with the size of each volume by its storage and name.
 struct Indexed<'a> {
@@ -253,7 +212,12 @@ impl Hold {
         }
         if lacks_disk {
             let has_other_disks = disks.keys().any(|disk| volumes.may_have(disk));
-            found.push(guest_backup::advice(guest, volumes.listings, has_other_disks, &self.zone));
+            found.push(guest_backup::advice(
+                guest,
+                volumes.listings,
+                has_other_disks,
+                self.backup_time,
+            ));
         }
         found
     }

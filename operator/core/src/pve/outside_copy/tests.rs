@@ -1,7 +1,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::hold::{GUESTS_HELD, Hold, Write};
-use super::inventory::{Inventory, Listing};
+use super::files::Write;
+use super::hold::{GUESTS_HELD, Hold};
+use super::inventory::Inventory;
+use super::listing::Listing;
 use super::restore::merge_storages;
 use super::sheet::{Keys, Sheet, SheetError, SignerMatch};
 use super::storage::{expired, place, source, writer};
@@ -161,7 +163,10 @@ impl Restored {
     }
 
     fn hold(&self) -> Hold {
-        Hold::new(self.0.clone()).unwrap()
+        let mut hold = Hold::new(self.0.clone()).unwrap();
+        // The digits sort as the seconds do.
+        hold.backup_time = |time| time.replace(|c: char| !c.is_ascii_digit(), "").parse().ok();
+        hold
     }
 
     fn write(&mut self, writes: Vec<Write>) {
@@ -460,8 +465,8 @@ fn the_advice_to_restore_a_backup_fits_the_guest() {
     let backup = "local:backup/vzdump-qemu-100-2026_03_02-02_00_00.vma vma backup 9 100\n";
     for (line, expected, has_command) in [
         ("scsi1: disabled:100/vm-100-disk-1.raw", "disks that it may still have", false),
-        ("meta: ctime=1772416801", "of an earlier guest", false),
-        ("meta: ctime=1772416799", "`pvecmctl files restore 100`", true),
+        ("meta: ctime=20260302020001", "of an earlier guest", false),
+        ("meta: ctime=20260302015959", "`pvecmctl files restore 100`", true),
         ("scsi1: local:100/vm-100-disk-1.raw,backup=0", "Its backups leave out scsi1", true),
         ("protection: 1", "`qm set 100 --protection 0 && qmrestore ", true),
     ] {

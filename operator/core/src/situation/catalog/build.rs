@@ -1,7 +1,6 @@
 //! Builds a catalog from the files in /etc/pve.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 
 use super::definitions::{self, CPU_MODELS, SDN, vnet_firewall};
 use super::firewall::{BLACKLIST, ENABLE, Firewall, NO_EBTABLES};
@@ -61,13 +60,13 @@ impl Catalog {
     /// Builds the catalog of a node. `owners` has every guest in /etc/pve with its node, and
     /// `removed` the nodes that have left their directories behind. `read_config` gets the path of
     /// each of the node's guests.
-    pub fn of(
+    pub fn of<E>(
         files: &Files,
         node: &str,
         owners: &BTreeMap<u32, String>,
         removed: &BTreeSet<String>,
-        read_config: impl Fn(&str) -> io::Result<String>,
-    ) -> io::Result<Self> {
+        read_config: impl Fn(&str) -> Result<String, E>,
+    ) -> Result<Self, E> {
         let mut catalog = Self { unimported: unimported(files, node), ..Self::default() };
         let firewall = Firewall::parse(text(files, CLUSTER_FIREWALL));
         firewall.define(&mut catalog);
@@ -140,13 +139,13 @@ impl Catalog {
         }
     }
 
-    fn add_guests(
+    fn add_guests<E>(
         &mut self,
         files: &Files,
         node: &str,
         cluster: &Firewall,
-        read_config: impl Fn(&str) -> io::Result<String>,
-    ) -> io::Result<()> {
+        read_config: impl Fn(&str) -> Result<String, E>,
+    ) -> Result<(), E> {
         let mut guests = BTreeMap::new();
         for (kind, disk_content) in [("qemu-server", "vm-vol"), ("lxc", "ct-vol")] {
             for (name, _) in files_in(files, &format!("nodes/{node}/{kind}")) {

@@ -1,9 +1,10 @@
 //! The entries of user.cfg. Proxmox VE deletes a user together with its memberships and permissions,
 //! which stand in other lines. So an entry consists of all the facts that concern it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::Entries;
+/// What each entry says, by its kind and name, such as `nfs:nas` or `user:anna@pve`.
+pub(super) type Entries = BTreeMap<String, BTreeSet<String>>;
 
 pub(super) const FILE: &str = "user.cfg";
 /// The positions of fields in their lines.

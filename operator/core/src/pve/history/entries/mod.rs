@@ -5,9 +5,10 @@ mod access;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
+use self::access::Entries;
 use super::guest::changed_names;
 use super::paths::configured_guest;
 use crate::pve::guest_config::is_name_character;
@@ -25,9 +26,6 @@ const SECTION_FILES: [&str; 8] = [
 ];
 /// The files of which one entry can be restored.
 pub const RESTORABLE: [&str; 3] = ["jobs.cfg", "storage.cfg", access::FILE];
-
-/// What each entry says, by its kind and name, such as `nfs:nas` or `user:anna@pve`.
-type Entries = BTreeMap<String, BTreeSet<String>>;
 
 /// A file in which one entry is as it was.
 #[derive(Debug, PartialEq, Eq)]

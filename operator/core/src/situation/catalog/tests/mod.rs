@@ -57,7 +57,7 @@ impl Join {
         view.import.storages =
             storages(crate::situation::host_catalog::text(&files, STORAGES), name.as_str());
         let configs: BTreeMap<_, _> = database.iter().copied().collect();
-        let read_config = |path: &str| Ok(configs[path].to_owned());
+        let read_config = |path: &str| Ok::<_, ()>(configs[path].to_owned());
         let removed = ["gone".to_owned()].into();
         let catalog = Catalog::of(&files, name.as_str(), &owners, &removed, read_config).unwrap();
         view.catalog = Some(HostCatalog::new(CatalogReport::Read(catalog), BTreeSet::new()));

@@ -176,7 +176,9 @@ fn an_approval_does_not_cover_a_loss_that_appears_later() {
 fn unimported(paths: impl IntoIterator<Item = impl Into<String>>) -> Vec<String> {
     let files = paths.into_iter().map(|path| (path.into(), String::new())).collect();
     let owners = [(100, "n3".to_owned())].into();
-    Catalog::of(&files, "n3", &owners, &BTreeSet::new(), |_| Ok(String::new())).unwrap().unimported
+    Catalog::of(&files, "n3", &owners, &BTreeSet::new(), |_| Ok::<_, ()>(String::new()))
+        .unwrap()
+        .unimported
 }
 
 #[test]
