@@ -138,7 +138,7 @@
   - on: [n1]
     sh: |
       cat /run/pvecm-acceptance/storage.cfg > /etc/pve/storage.cfg
-      umount --lazy /run/pvecm-acceptance/copies; rm -rf /run/pvecm-acceptance*
+      umount --lazy /run/pvecm-acceptance/copies; rm -rf /run/pvecm-acceptance /run/pvecm-acceptance-sheet.txt
 
 - name: node-rename
   do:
