@@ -167,6 +167,17 @@ pub struct PveHostSpec {
     pub rehearsal: Option<RehearsalRequest>,
 }
 
+impl PveHostSpec {
+    /// Adds these names to `acceptedLosses`.
+    pub fn accept_losses(&mut self, names: &[String]) {
+        for name in names {
+            if !self.accepted_losses.contains(name) {
+                self.accepted_losses.push(name.clone());
+            }
+        }
+    }
+}
+
 /// The role of a machine.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Role {

@@ -27,6 +27,8 @@ pub const LOCAL_DISKS_ANNOTATION: &str = "pvecm.io/maintenance-with-local-disks"
 pub const QUORUM_LOSS_ANNOTATION: &str = "pvecm.io/maintenance-allow-quorum-loss";
 /// With the value `false`, the guests that HA does not manage are not migrated.
 pub const MIGRATION_ANNOTATION: &str = "pvecm.io/maintenance-migration";
+/// With the value `true`, the node is emptied for its removal. All its guests move, and none returns.
+pub const LEAVING_ANNOTATION: &str = "pvecm.io/maintenance-leaving";
 /// A number. Each new value repeats the migrations and starts that have failed.
 pub const RETRY_ANNOTATION: &str = "pvecm.io/maintenance-retry";
 /// A request for a run, as `spec.maintenanceRun` in JSON.
@@ -46,7 +48,7 @@ pub const EXCUSED_NODE_PATH: &str = "/run/pvecm-agent/notes/excused-node";
 /// Each option with its annotation, and the value that switches the option on.
 pub const fn option_annotations(
     options: &mut Options,
-) -> [(&mut bool, &'static str, &'static str); 8] {
+) -> [(&mut bool, &'static str, &'static str); 9] {
     [
         (&mut options.allow_restart, ALLOW_RESTART_ANNOTATION, "true"),
         (&mut options.allow_shutdown, ALLOW_SHUTDOWN_ANNOTATION, "true"),
@@ -56,6 +58,7 @@ pub const fn option_annotations(
         (&mut options.no_ha, HA_ANNOTATION, "false"),
         (&mut options.no_noout, NOOUT_ANNOTATION, "false"),
         (&mut options.ignore_ceph, IGNORE_CEPH_ANNOTATION, "true"),
+        (&mut options.is_leaving, LEAVING_ANNOTATION, "true"),
     ]
 }
 

@@ -42,6 +42,11 @@ run_migrate() {
     load_unlocked_config
     guest_runs "$guest" && was_running=1
     [[ -z $was_running ]] || has_flag online || has_flag restart || fail "guest $id runs, so it needs --online or --restart"
+    if is_left_to_ha; then
+        begin_task hamigrate hamigrate
+        ha-manager migrate "$guest" "$target" || fail "HA has not taken the request for $guest"
+        return
+    fi
     begin_task qmigrate vzmigrate
     mapfile -t volumes < <(list_volumes)
     on_node "$target" "${0##*/}" receive "$id" "${volumes[@]}"

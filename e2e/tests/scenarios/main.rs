@@ -48,6 +48,7 @@ mod libqb_handles;
 mod link_migration;
 mod link_quality;
 mod links;
+mod lost_nodes;
 mod maintenance;
 mod manual_removal;
 mod membership;

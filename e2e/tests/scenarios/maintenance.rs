@@ -3,7 +3,7 @@
 mod comeback;
 mod failures;
 mod real_ceph;
-mod site;
+pub mod site;
 mod upgrade;
 
 use std::fs;

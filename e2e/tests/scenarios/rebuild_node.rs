@@ -122,7 +122,7 @@ fn repair(lab: &Lab) -> Result<()> {
     let installed = state()?;
     let mut terminal =
         Terminal::open(&lab.host("w1")?, "kubectl-pvecm repair --package pvecm-agent.deb")?;
-    terminal.answer("Was it reinstalled", "y")?;
+    terminal.answer("What has happened", "2")?;
     terminal.answer("continue connecting", "yes")?;
     terminal.answer("has other network interfaces", "y")?;
     terminal.restore_with(["nic3", "nic4"])?;

@@ -44,7 +44,9 @@ pub fn adopted(options: Options, nodes: &[&str]) -> Result<Lab> {
 
 /// The terminal also echoes the answer, which is typed ahead.
 fn is_brief(adoption: &str) -> Result<()> {
-    let lines = adoption.trim().lines().filter(|line| line.trim() != "y").count();
+    let waits = |line: &str| line.starts_with("still waiting for");
+    let lines =
+        adoption.trim().lines().map(str::trim).filter(|it| *it != "y" && !waits(it)).count();
     ensure!(lines <= 20, "adopt has printed {lines} lines:\n{adoption}");
     repeats_no_line(adoption)
 }

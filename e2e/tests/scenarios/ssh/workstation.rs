@@ -93,10 +93,16 @@ pub fn expect(lab: &Lab, arguments: &str, code: i32, phrases: &[&str]) -> Result
     expect_on(&lab.host("w1")?, arguments, code, phrases)
 }
 
+/// The lines of a command, without those that only show that it still waits.
+fn news(output: &str) -> impl Iterator<Item = &str> {
+    let lines = output.lines().map(str::trim);
+    lines.filter(|line| !line.is_empty() && !line.starts_with("still waiting for"))
+}
+
 /// Fails if a line occurs twice, apart from the seconds before a line of progress.
 pub fn repeats_no_line(output: &str) -> Result<()> {
     let mut seen = std::collections::BTreeSet::new();
-    for line in output.lines().map(str::trim).filter(|line| !line.is_empty()) {
+    for line in news(output) {
         let untimed = line.split_once(" s  ").map_or(line, |(_, text)| text);
         ensure!(seen.insert(untimed), "`{untimed}` is printed twice:\n{output}");
     }

@@ -13,7 +13,7 @@ pub(super) fn append(archive: &Path, name: &str, bytes: &[u8]) -> io::Result<()>
 }
 
 /// Returns the path, with a number appended if needed, so that no archived file is overwritten.
-pub(super) fn free_name(path: &Path) -> PathBuf {
+pub fn free_name(path: &Path) -> PathBuf {
     let numbered = |number: u32| path.with_added_extension(number.to_string());
     let names = std::iter::once(path.to_owned()).chain((1..).map(numbered));
     names.into_iter().find(|name| !name.exists()).unwrap_or_else(|| path.to_owned())

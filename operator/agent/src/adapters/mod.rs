@@ -54,6 +54,7 @@ mod vmlist;
 use std::sync::Arc;
 
 use crate::ports::Host;
+pub use archive::free_name;
 pub use atomic_file::{FileStore, PublicFile, remove_unfinished, replace_file};
 pub(crate) use atomic_file::{UNFINISHED, read_optional};
 pub use boot_query::QUESTION;

@@ -24,7 +24,9 @@ use crate::base::detached::{self, Answer};
 use crate::base::watchdog::{LoopHeartbeat, supervise};
 use crate::base::{memory, systemd};
 use crate::commands::enrol::Enrol;
-use crate::commands::{boot_check, copy, doctor, files, host_edits, host_files, notify, order};
+use crate::commands::{
+    boot_check, copy, doctor, files, host_edits, host_files, notify, order, take_over,
+};
 use crate::components::status::build::status;
 use crate::host::encryption::SealingKey;
 use crate::host::identity::{Identity, Installed};
@@ -101,6 +103,9 @@ enum Command {
         /// The order's ID.
         id: String,
     },
+    /// Take over guests of a node that is off. `repair` runs this.
+    #[command(hide = true)]
+    TakeOver(take_over::Args),
     /// Print what the agent sees of this host, as YAML.
     #[command(after_help = "Example: pvecmctl observe --once")]
     Observe {
@@ -153,6 +158,7 @@ impl Cli {
                 block_on(async { try_node(node.as_str(), address, login) })
             }
             Command::Order { id } => block_on(order::run(&id)),
+            Command::TakeOver(args) => block_on(args.run()),
             Command::Gate { bootstrap } => block_on(boot_check::run(&bootstrap)),
             Command::Run(run) => block_on(serve(run)),
         }

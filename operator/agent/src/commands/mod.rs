@@ -10,3 +10,4 @@ pub(crate) mod host_edits;
 pub mod host_files;
 mod notify;
 mod order;
+mod take_over;

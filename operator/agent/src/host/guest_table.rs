@@ -22,6 +22,9 @@ pub struct GuestFacts {
     pub named_nodes: NamedNodes,
 }
 
+/// The most nodes that a report has room for.
+const MOST_NODES: usize = 64;
+
 /// The nodes that a reading concerns.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Nodes {
@@ -43,6 +46,12 @@ impl Nodes {
             }
             nodes.all.insert(node.name.to_string());
         }
+        // A recovery of quorum leaves the guests of the dead nodes in their directories.
+        let leftover = state.node_directories.leftover.iter().filter(|(_, guests)| **guests > 0);
+        let room = MOST_NODES.saturating_sub(nodes.reported.len());
+        let leftover =
+            leftover.map(|(node, _)| node.to_string()).filter(|it| *it != state.hostname);
+        nodes.reported.extend(leftover.take(room));
         nodes
     }
 }

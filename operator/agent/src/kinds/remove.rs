@@ -15,6 +15,7 @@ use pvecm_core::kinds::remove::host::{
     check_no_guests_left, check_standalone, nodelist, refuse_shared,
 };
 use pvecm_core::node::failure::CheckFailure;
+use pvecm_core::pve::chores::{self, Chore};
 use pvecm_core::pve::latin1;
 use pvecm_core::pve::references::{Reference, ReferenceKind, remove_node};
 use pvecm_core::situation::separation::outlasts_removal;
@@ -211,8 +212,21 @@ pub async fn clean(
     Ok(())
 }
 
+/// The lock of a node that has failed expires after two minutes.
+pub const LOCK_WITHIN_MS: u64 = 130_000;
+
+/// Takes a node that has no guests left out of these kinds of entries.
+pub async fn do_chores(host: &Host, node: &str, kinds: &[ReferenceKind]) -> anyhow::Result<()> {
+    let owners = host.node_files.guests()?;
+    for &kind in kinds.iter().filter(|kind| Chore::for_entry(**kind, true).is_some()) {
+        let edit = |text: &str| Ok(chores::apply(kind, text, node, &owners)?);
+        edit_references(host, kind, LOCK_WITHIN_MS, edit).await?;
+    }
+    Ok(())
+}
+
 /// Edits a file that names nodes, under Proxmox VE's lock on it.
-pub(super) async fn edit_references(
+pub async fn edit_references(
     host: &Host,
     kind: ReferenceKind,
     lock_ms: u64,

@@ -163,7 +163,8 @@ impl HostAnswer {
                 continue;
             }
             facts.extend([("  Conflict", problem.clone()), ("    Fix", remedy.clone())]);
-            let accept = |name| format!("accept the loss: add {name} to `spec.acceptedLosses`");
+            let accept =
+                |name| format!("accept the loss: pass `--accept-loss {name}` to `node add`");
             facts.extend(name.as_ref().map(|name| ("    Or", accept(name))));
         }
         let lost = if self.losses.is_empty() { "nothing" } else { &self.losses.join("; ") };
@@ -235,7 +236,7 @@ mod tests {
         assert_eq!(answer.open_conflicts(), 2);
         let [n4, n5] = [0, 1].map(|at| answer.hosts[at].facts());
         assert_eq!(n4[0].1, "alias/web of guest 100 is missing in the cluster");
-        assert_eq!(n4[2].1, "accept the loss: add alias/web to `spec.acceptedLosses`");
+        assert_eq!(n4[2].1, "accept the loss: pass `--accept-loss alias/web` to `node add`");
         assert_eq!(n4[3], ("  Loses", "firewall aliases (web)".to_owned()));
         assert_eq!(n5[0].1, "guest ID 101 is also in use on n2");
         assert!(n5[1].1.contains("restore it there as 103"), "{n5:?}");

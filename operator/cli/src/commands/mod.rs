@@ -12,8 +12,10 @@ pub mod conf;
 pub mod explain;
 mod history;
 pub mod host;
+mod host_spec;
 mod import;
 pub mod maintenance;
+pub mod members;
 mod merge_check;
 mod notify;
 mod pause;
@@ -23,13 +25,13 @@ pub mod repair;
 mod report;
 pub mod spec;
 pub mod status;
+mod takeover;
 pub mod uninstall;
 pub mod version;
 pub mod whatif;
 
 use clap::Subcommand;
 
-use self::cluster_arg::ClusterArg;
 use crate::connection::{Connection, online};
 use crate::exit::Verdict;
 
@@ -42,6 +44,7 @@ pub enum ClusterCommand {
     Explain(explain::Args),
     /// Show each problem with its repair, ask, and follow it.
     ///
+    /// For a missing node, it asks whether that will return, was reinstalled or is gone.
     /// Goes on until the cluster is healthy, or until no further repair is known. In that case the
     /// exit code is 1, and each remaining problem is printed with its next step.
     Repair(repair::Args),
@@ -65,9 +68,9 @@ pub enum ClusterCommand {
     /// Stop new changes from starting.
     ///
     /// A running change stops after a stage at which no vote is missing.
-    Pause(ClusterArg),
+    Pause(pause::Args),
     /// Allow changes again after `pause`.
-    Resume(ClusterArg),
+    Resume(pause::Args),
     /// Print a spec for an existing cluster, with the findings as comments.
     ///
     /// Applies nothing.
@@ -109,8 +112,8 @@ impl ClusterCommand {
             Self::Approve(args) => online(approve::run(&args, connection)),
             Self::History(args) => online(history::run(&args, connection)),
             Self::Maintenance(command) => online(command.run(connection)),
-            Self::Pause(cluster) => online(pause::run(cluster.name(), true, connection)),
-            Self::Resume(cluster) => online(pause::run(cluster.name(), false, connection)),
+            Self::Pause(args) => online(pause::run(&args, true, connection)),
+            Self::Resume(args) => online(pause::run(&args, false, connection)),
             Self::Import(args) => import::run(&args, connection),
             Self::Whatif(args) => whatif::run(&args, connection),
             Self::MergeCheck(args) => online(merge_check::run(&args, connection)),

@@ -108,5 +108,5 @@ async fn ask(
     let answer = async || {
         Ok(live::get(&api, &name).await?.and_then(result).filter(|it| it.request >= request))
     };
-    wait::until(timeout, answer, Option::is_some).await
+    wait::until("the test notification", timeout, answer, Option::is_some).await
 }

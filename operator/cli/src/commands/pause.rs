@@ -6,8 +6,11 @@ use kube::{Api, Client, Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
+use super::cluster_arg::ClusterArg;
+use super::host_spec;
 use crate::connection::Connection;
 use crate::connection::field_owner::{FIELD_MANAGER, owner};
+use crate::dialogue::editor::Editor;
 use crate::exit::{Verdict, refuse};
 use crate::output::say;
 use crate::source::live;
@@ -15,15 +18,26 @@ use crate::source::live;
 /// The path of the field.
 const PAUSED: [&str; 3] = ["spec", "rollout", "paused"];
 
-/// Pauses or resumes a cluster's rollout.
-pub async fn run(
-    name: Option<&str>,
-    paused: bool,
-    connection: &Connection,
-) -> anyhow::Result<Verdict> {
-    let (client, namespace) = connection.connect().await?;
-    let name = live::cluster_name(&client, &namespace, name).await?;
-    set(&client, &namespace, &name, paused).await
+/// The arguments of `pause` and `resume`.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    cluster: ClusterArg,
+    /// Only this node. The agent of a paused node changes and repairs nothing there.
+    #[arg(long)]
+    node: Option<String>,
+}
+
+/// Pauses or resumes a cluster's rollout, or the agent of one node.
+pub async fn run(args: &Args, paused: bool, connection: &Connection) -> anyhow::Result<Verdict> {
+    let editor = Editor::open(connection, args.cluster.name()).await?;
+    let Some(node) = &args.node else {
+        return set(&editor.client, &editor.namespace, &editor.name, paused).await;
+    };
+    let host = live::host_name(&editor.client, &editor.namespace, node).await?;
+    host_spec::set(&editor, &host, |host| host.spec.paused = paused).await?;
+    let state = if paused { "paused: its agent changes nothing" } else { "no longer paused" };
+    say(format!("{node} is {state}")).map(|()| Verdict::Fine)
 }
 
 async fn set(

@@ -6,6 +6,7 @@
 //! agents decide whether the recovery is safe.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
@@ -19,7 +20,7 @@ use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveChange, PveHost, convert};
 
 use super::approve;
-use super::spec::nodes::without;
+use super::members::without;
 use crate::commands::host::absence::{self, POWER_OFF, Statement};
 use crate::connection::{Connection, completion};
 use crate::dialogue::approval;
@@ -33,7 +34,7 @@ use crate::source::live::{self, ClusterSnapshot};
 use crate::source::plan;
 
 /// A witness may return unchanged, and should then get its QDevice back.
-const WITNESS_AWAY_FOR: SignedDuration = SignedDuration::from_hours(1);
+pub const WITNESS_AWAY_FOR: SignedDuration = SignedDuration::from_hours(1);
 const WITHDRAW: &str = "withdraw the declarations with `kubectl pvecm host back NAME`";
 
 /// The arguments of `recover`.
@@ -70,7 +71,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 }
 
 async fn recover(client: &Client, namespace: &str, args: &Args) -> anyhow::Result<Verdict> {
-    let mut snapshot = live::snapshot(client, namespace, &args.cluster).await?;
+    let snapshot = live::snapshot(client, namespace, &args.cluster).await?;
     let desired = convert::desired(&snapshot.cluster)?;
     check(args, &snapshot, &desired)?;
     output::say(split_brain_risk(args, &snapshot, &quorum(&snapshot)))?;
@@ -88,18 +89,56 @@ async fn recover(client: &Client, namespace: &str, args: &Args) -> anyhow::Resul
             || absence::set(client, namespace, &host, Some(statement.clone()), Timestamp::now());
         follower.retry(declare).await?;
     }
-    while let Some(next) = follower.next_snapshot().await? {
-        snapshot = next;
+    let timeout = args.timeout.unsigned_abs();
+    let change =
+        Box::pin(approve_plan(&editor, timeout, |change| confirm_plan(args, change))).await?;
+    Box::pin(remove_from_spec(&editor, args, &change)).await.map(|()| Verdict::Fine)
+}
+
+/// Waits for the plan of a recovery, shows it, and approves it unless `confirm` fails. Returns its name.
+pub async fn approve_plan(
+    editor: &Editor,
+    timeout: Duration,
+    confirm: impl Fn(&PveChange) -> anyhow::Result<()>,
+) -> anyhow::Result<String> {
+    let mut follower = editor.follower(timeout);
+    follower.wait_for(Some("the plan of the recovery".to_owned()));
+    let mut why = "pvecm-operator has not answered".to_owned();
+    while let Some(snapshot) = follower.next_snapshot().await? {
         if let Some(change) = snapshot.open().filter(|it| approval::removes_dead_nodes(it)) {
-            confirm_plan(args, &snapshot, change)?;
+            user::show_plan(&plan::of_cluster(&snapshot)?, Detail::Stages { has_diffs: true })?;
+            confirm(change)?;
             let name = change.name_any();
-            follower.retry(|| approve::approve(client, namespace, &name)).await?;
-            return Box::pin(remove_from_spec(&editor, args, &name)).await.map(|()| Verdict::Fine);
+            follower.retry(|| approve::approve(&editor.client, &editor.namespace, &name)).await?;
+            return Ok(name);
+        }
+        if let Some(plan) = snapshot.cluster.status.and_then(|status| status.plan) {
+            why = plan.sentence;
         }
     }
-    let report = snapshot.cluster.status.as_ref().and_then(|status| status.plan.as_ref());
-    let why = report.map_or("pvecm-operator has not answered", |plan| plan.sentence.as_str());
     refuse!("no recovery was planned: {why}. To give up, {WITHDRAW}")
+}
+
+/// Waits until a recovery has succeeded. `afterwards` is what the user has to do if it takes longer.
+pub async fn await_success(
+    editor: &Editor,
+    timeout: Duration,
+    change: &str,
+    afterwards: &str,
+) -> anyhow::Result<ClusterSnapshot> {
+    let Editor { name, namespace, .. } = editor;
+    let watch = format!("`kubectl pvecm status {name} -n {namespace} --watch`");
+    interruption::leaves(format!("the recovery goes on. Afterwards, {afterwards}"));
+    let mut follower = editor.follower(timeout);
+    while let Some(snapshot) = follower.next_snapshot().await? {
+        let recovery = snapshot.changes.iter().find(|it| it.name_any() == change);
+        match recovery.and_then(PveChange::outcome) {
+            Some(Outcome::Succeeded) => return Ok(snapshot),
+            Some(other) => refuse!("{change} has ended: {}; run {watch}", terms::outcome(other)),
+            None => {}
+        }
+    }
+    refuse!("{change} has not ended; follow it with {watch}, and then {afterwards}")
 }
 
 /// Takes the dead nodes out of the spec once their recovery has succeeded. Had they left it before
@@ -108,19 +147,7 @@ async fn remove_from_spec(editor: &Editor, args: &Args, change: &str) -> anyhow:
     let Editor { name, namespace, .. } = editor;
     let by_hand = format!("delete the dead nodes with `kubectl pvecm edit {name} -n {namespace}`");
     let watch = format!("`kubectl pvecm status {name} -n {namespace} --watch`");
-    interruption::leaves(format!("the recovery goes on. Afterwards, {by_hand}"));
-    let mut follower = editor.follower(args.timeout.unsigned_abs());
-    let snapshot = loop {
-        let Some(snapshot) = follower.next_snapshot().await? else {
-            refuse!("{change} has not ended; follow it with {watch}, and then {by_hand}");
-        };
-        let recovery = snapshot.changes.iter().find(|it| it.name_any() == change);
-        match recovery.and_then(PveChange::outcome) {
-            Some(Outcome::Succeeded) => break snapshot,
-            Some(other) => refuse!("{change} has ended: {}; run {watch}", terms::outcome(other)),
-            None => {}
-        }
-    };
+    let snapshot = await_success(editor, args.timeout.unsigned_abs(), change, &by_hand).await?;
     let nodes = snapshot.cluster.spec.nodes.iter().map(|node| node.name.as_str());
     let dead: Vec<&str> = nodes.filter(|node| args.dead.iter().any(|it| it == node)).collect();
     let names = dead.join(", ");
@@ -156,10 +183,9 @@ fn refuse_if_quorate(args: &Args, snapshot: &ClusterSnapshot) -> anyhow::Result<
     let mut conditions = status.into_iter().flat_map(|status| &status.conditions);
     if conditions.any(|condition| condition.type_ == kind::QUORATE && condition.status == "True") {
         let cluster = &args.cluster;
-        let node = args.dead.first().map_or("NODE", String::as_str);
         refuse!(
             "{cluster} has quorum, so there is nothing to recover. To remove a dead node, run `kubectl \
-             pvecm host dead {node} --because ...`. If it has quorum only because of `pvecm \
+             pvecm repair {cluster}`. If it has quorum only because of `pvecm \
              expected`, first run `corosync-cfgtool -R` on a survivor while high availability is idle"
         );
     }
@@ -292,8 +318,7 @@ fn confirm_powered_off(args: &Args) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn confirm_plan(args: &Args, snapshot: &ClusterSnapshot, change: &PveChange) -> anyhow::Result<()> {
-    user::show_plan(&plan::of_cluster(snapshot)?, Detail::Stages { has_diffs: true })?;
+fn confirm_plan(args: &Args, change: &PveChange) -> anyhow::Result<()> {
     let question = format!("Type {} to approve it", args.cluster);
     if args.yes_they_are_off.is_none()
         && user::confirm_by_word(&question, &args.cluster)? != Some(true)

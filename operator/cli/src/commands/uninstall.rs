@@ -1,28 +1,23 @@
 //! `kubectl pvecm uninstall`: deletes the objects of a namespace, and purges the agents.
 
-use std::time::Duration;
-
-use anyhow::{Context as _, bail};
-use kube::api::DeleteParams;
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
 use pvecm_core::health::Code;
 use pvecm_crds::cluster::DeletionPolicy;
 use pvecm_crds::host::Role;
 use pvecm_crds::problem::Problem;
 use pvecm_crds::{PveCluster, PveHost};
 
-use super::host::remove::delete_host;
+use super::host::remove::delete_objects;
 use super::host::upgrade::log_in_to_all;
 use crate::connection::Connection;
 use crate::dialogue::ownership::foreign_managers;
-use crate::dialogue::{user, wait};
+use crate::dialogue::user;
 use crate::exit::{Verdict, refuse};
 use crate::output::{self, Text, interruption, terms};
 use crate::provision::ssh::Facts;
 use crate::provision::{Failures, Inventory, progress};
 use crate::source::live;
 
-const DELETED_WITHIN: Duration = Duration::from_secs(60);
 /// The problems whose cure is a restore from the history of /etc/pve.
 const NEED_HISTORY: [Code; 4] =
     [Code::GuestWithoutConfig, Code::FilesDeleted, Code::GuestChangesLost, Code::FileChangesLost];
@@ -72,7 +67,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     interruption::leaves(
         "the clusters run on; run `apt purge pvecm-agent` on each host that still has it",
     );
-    delete_objects(&inventory, &clusters).await?;
+    delete_objects(&inventory.client, &inventory.namespace, &clusters, &inventory.hosts).await?;
     for mut session in sessions {
         let name = session.facts.hostname.clone();
         progress(&name, "removing pvecm-agent");
@@ -85,8 +80,8 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 }
 
 fn consequences(hosts: &str) -> Text {
-    let stays =
-        "corosync.conf, the QDevice, added addresses and firewall rules, and existing copies";
+    let stays = "corosync.conf, the QDevice, added addresses and firewall rules, existing copies, and \
+         the archives and records in /etc/pve/priv/pvecm-*";
     let mut text = Text::default();
     text.line("The clusters run on as they are.");
     text.facts(&[
@@ -169,26 +164,6 @@ fn held_guests(hosts: &[PveHost]) -> Option<String> {
     Some(format!(
         "a rebuild still holds the guests back; run `pvecm-agent copy release-guests` on {name}"
     ))
-}
-
-/// The operator needs the hosts until it has released the clusters.
-async fn delete_objects(inventory: &Inventory, clusters: &[PveCluster]) -> anyhow::Result<()> {
-    let Inventory { client, namespace, hosts, .. } = inventory;
-    let params = DeleteParams::default();
-    for name in clusters.iter().map(PveCluster::name_any) {
-        let deleted =
-            Api::<PveCluster>::namespaced(client.clone(), namespace).delete(&name, &params).await;
-        deleted.with_context(|| format!("cannot delete PveCluster {name}"))?;
-    }
-    let left =
-        wait::until(DELETED_WITHIN, || live::clusters(client, namespace), Vec::is_empty).await?;
-    if let Some(cluster) = left.first() {
-        bail!("{} is still there; run `kubectl pvecm check`", cluster.name_any());
-    }
-    for name in hosts.iter().map(PveHost::name_any) {
-        delete_host(client, namespace, &name).await?;
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -12,14 +12,14 @@ use pvecm_core::reason::Remark;
 use crate::output::render::plan_output::{PlanOutput, PlanView};
 
 /// The accepted changes.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Consent {
     open: Vec<Accepted>,
     /// Those that were approved, by the name of their PveChange.
     used: BTreeMap<String, Accepted>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Accepted {
     remarks: Vec<Remark>,
     /// Why it needs approval. A different reason is a warning that the user has not seen.

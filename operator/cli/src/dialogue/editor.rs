@@ -11,12 +11,12 @@ use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
 use serde_json::{Value, json};
 
 use super::earlier::{EARLIER, Earlier, Step};
-use super::flags::{ApplyFlags, EditFlags, Style};
+use super::flags::{ApplyFlags, EditFlags, HostFields, Style};
 use super::follower::Follower;
 use super::ownership::foreign_managers;
 use super::preview::{Target, has_foreign_pause};
-use super::proposal::{EDITED, propose_edit, store};
-use super::user;
+use super::proposal::{EDITED, Preparation, ask_in_advance, propose_edit, store};
+use super::{user, wait};
 use crate::connection::Connection;
 use crate::connection::field_owner::LAST_APPLIED;
 use crate::exit::{Verdict, refuse};
@@ -27,8 +27,11 @@ use crate::source::live::{self, ClusterSnapshot};
 
 /// Another command may write the spec between the read and the write.
 const ATTEMPTS: usize = 5;
+/// The time in which the hosts report what a preparation has changed.
+const REPORTED_WITHIN: Duration = Duration::from_secs(90);
 
 /// A cluster whose spec a command edits.
+#[derive(Clone)]
 pub struct Editor {
     pub client: Client,
     pub namespace: String,
@@ -84,6 +87,35 @@ impl Editor {
             Box::pin(self.offer_undo(flags)).await?;
         }
         Ok(verdict)
+    }
+
+    /// Asks once for a preparation and for the edit that it allows, and then prepares. `assumed` is
+    /// its effect. Returns the flags for [`Self::propose`].
+    pub async fn prepare(
+        &self,
+        flags: &ApplyFlags,
+        assumed: &HostFields,
+        preparation: &Preparation,
+        work: impl AsyncFnOnce() -> anyhow::Result<()>,
+        edit: impl Fn(&mut PveClusterSpec),
+    ) -> anyhow::Result<ApplyFlags> {
+        let cluster = self.cluster().await?;
+        let file = edited(&cluster, flags.disarm_ha, |spec| {
+            edit(spec);
+            Ok(())
+        })?;
+        if !flags.dry_run && !flags.common.force_conflicts {
+            leave_to_repository(&cluster, &file)?;
+        }
+        let target = self.target(&file);
+        let flags = Box::pin(ask_in_advance(&target, assumed, preparation, flags)).await?;
+        if !flags.dry_run && !preparation.steps.is_empty() {
+            work().await?;
+            let read = || target.preview_as_reported();
+            wait::until("the nodes' reports", REPORTED_WITHIN, read, |it| !it.answer.stopped)
+                .await?;
+        }
+        Ok(flags)
     }
 
     /// Proposes the spec from before this edit, which must be the last one.
@@ -173,10 +205,27 @@ impl Editor {
         snapshot: &ClusterSnapshot,
         edit: impl FnOnce(&mut PveClusterSpec) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
-        let file = edited(&snapshot.cluster, false, edit)?;
-        leave_to_repository(&snapshot.cluster, &file)?;
+        self.store_file(style, snapshot, &edited(&snapshot.cluster, false, edit)?).await
+    }
+
+    /// Like [`Self::store`]. The changes may disarm HA, whatever the spec says.
+    pub async fn store_disarming(
+        &self,
+        snapshot: &ClusterSnapshot,
+        edit: impl FnOnce(&mut PveClusterSpec) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        self.store_file(Style::Command, snapshot, &edited(&snapshot.cluster, true, edit)?).await
+    }
+
+    async fn store_file(
+        &self,
+        style: Style,
+        snapshot: &ClusterSnapshot,
+        file: &Object<PveCluster>,
+    ) -> anyhow::Result<()> {
+        leave_to_repository(&snapshot.cluster, file)?;
         let base = snapshot.cluster.metadata.generation;
-        match Box::pin(store(&self.target(&file), base, style)).await? {
+        match Box::pin(store(&self.target(file), base, style)).await? {
             Some(_) => Ok(()),
             None => refuse!("the spec has changed meanwhile; run the command again"),
         }

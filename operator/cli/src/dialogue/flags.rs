@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use pvecm_crds::host::AfterRemoval;
+use pvecm_core::pve::chores::Chore;
+use pvecm_crds::host::{AfterRemoval, PveHostStatus, ReferenceKind};
 use pvecm_crds::{PveCluster, PveHost};
 
+use super::consent::Consent;
 use super::user::Detail;
 use crate::connection::completion;
 use crate::connection::field_owner::owner;
@@ -35,7 +37,7 @@ pub struct Flags {
     /// Take the spec over from another field manager, such as Flux, Argo CD or Helm, or from a later command.
     #[arg(long)]
     pub force_conflicts: bool,
-    /// Let a host join although it loses settings of its own, such as users or storages.
+    /// Let a host join or leave although settings are lost, such as its users or storages.
     #[arg(long)]
     pub allow_lost_settings: bool,
     /// How long to wait for the cluster to become Ready.
@@ -77,6 +79,9 @@ pub struct ApplyFlags {
     /// What a dry run assumes in the place of an edit of a `PveHost`.
     #[arg(skip)]
     pub(super) assumed: Option<HostFields>,
+    /// The changes that the user has accepted before the command's preparations.
+    #[arg(skip)]
+    pub(super) consent: Option<Consent>,
 }
 
 /// Fields for the spec of one `PveHost`.
@@ -90,14 +95,16 @@ pub struct HostFields {
 /// missing options mean, so that those of an earlier command do not apply.
 #[derive(Debug, Clone)]
 pub enum HostNeed {
-    /// The host joins with its guests.
-    ImportGuests,
+    /// The host joins with its guests, in spite of these conflicts.
+    ImportGuests(Vec<String>),
     /// The host joins only if it has no guests.
     NoGuests,
     /// The host leaves with its guests, and may keep sharing these storages.
     LiveAlone(Vec<String>),
     /// The host leaves as an empty host.
     PutAway,
+    /// The same, planned as if its guests had left and its chores were done. It is only assumed.
+    Emptied,
 }
 
 impl HostNeed {
@@ -108,7 +115,14 @@ impl HostNeed {
                 .map(|field| owner(&*host, &["spec", field]).is_none());
         let spec = &mut host.spec;
         match self {
-            Self::ImportGuests => spec.import_guests = true,
+            Self::ImportGuests(losses) => {
+                spec.import_guests = true;
+                spec.accept_losses(losses);
+            }
+            Self::Emptied => {
+                host.status.iter_mut().for_each(empty);
+                Self::PutAway.write(host);
+            }
             Self::NoGuests => spec.import_guests &= !owns_import,
             Self::LiveAlone(storages) => {
                 spec.after_removal = AfterRemoval::LiveAlone;
@@ -131,8 +145,11 @@ impl HostNeed {
     pub fn as_yaml(&self) -> String {
         match self {
             Self::NoGuests => "`importGuests: false`".to_owned(),
-            Self::PutAway => "`afterRemoval: PutAway`".to_owned(),
-            Self::ImportGuests => "`importGuests: true`".to_owned(),
+            Self::PutAway | Self::Emptied => "`afterRemoval: PutAway`".to_owned(),
+            Self::ImportGuests(losses) if losses.is_empty() => "`importGuests: true`".to_owned(),
+            Self::ImportGuests(losses) => {
+                format!("`importGuests: true` and `acceptedLosses: [{}]`", losses.join(", "))
+            }
             Self::LiveAlone(storages) if storages.is_empty() => {
                 "`afterRemoval: LiveAlone`".to_owned()
             }
@@ -141,6 +158,16 @@ impl HostNeed {
             }
         }
     }
+}
+
+fn empty(status: &mut PveHostStatus) {
+    let guests = std::mem::take(&mut status.guests);
+    if let Some(running) = status.health.as_mut().and_then(|it| it.running_guests.as_mut()) {
+        running.retain(|id| !guests.contains(id));
+    }
+    status.references.retain(|it| {
+        it.kind != ReferenceKind::HaResource && Chore::for_entry(it.kind, it.names_others).is_none()
+    });
 }
 
 impl ApplyFlags {
@@ -154,6 +181,7 @@ impl ApplyFlags {
             common,
             style,
             assumed: None,
+            consent: None,
         }
     }
 
@@ -170,6 +198,24 @@ impl ApplyFlags {
     /// The same flags for a command whose purpose is to replace the hosts' settings.
     pub fn allowing_lost_settings(&self) -> Self {
         Self { common: Flags { allow_lost_settings: true, ..self.common.clone() }, ..self.clone() }
+    }
+
+    /// The same flags for a command whose question also covers the disarming of HA.
+    pub fn disarming_if_asked(&self) -> Self {
+        Self { disarm_ha: self.disarm_ha || !self.is_agreed(), ..self.clone() }
+    }
+
+    pub const fn allows_lost_settings(&self) -> bool {
+        self.common.allow_lost_settings
+    }
+
+    pub const fn timeout(&self) -> Duration {
+        self.common.timeout
+    }
+
+    /// Whether the command prints only the edited spec.
+    pub const fn prints_spec(&self) -> bool {
+        self.output.is_some()
     }
 
     /// Whether the command must not ask.

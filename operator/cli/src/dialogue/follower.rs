@@ -39,15 +39,12 @@ pub struct Follower<'a> {
     active_at: Duration,
     printed: BTreeSet<String>,
     printed_at: Duration,
+    /// What the user is told about a long wait.
+    awaited: String,
 }
 
 impl<'a> Follower<'a> {
-    pub const fn new(
-        client: &'a Client,
-        namespace: &'a str,
-        name: &'a str,
-        timeout: Duration,
-    ) -> Self {
+    pub fn new(client: &'a Client, namespace: &'a str, name: &'a str, timeout: Duration) -> Self {
         Self {
             client,
             namespace,
@@ -59,6 +56,7 @@ impl<'a> Follower<'a> {
             active_at: Duration::ZERO,
             printed: BTreeSet::new(),
             printed_at: Duration::ZERO,
+            awaited: format!("the cluster {name}"),
         }
     }
 
@@ -150,6 +148,11 @@ impl<'a> Follower<'a> {
         user::show_progress(timed)
     }
 
+    /// Names what a long wait is for from now on. `None` is the cluster as a whole.
+    pub fn wait_for(&mut self, awaited: Option<String>) {
+        self.awaited = awaited.unwrap_or_else(|| format!("the cluster {}", self.name));
+    }
+
     /// Prints why nothing has been printed for a while, so that the command does not seem to hang.
     pub fn report_delay(&mut self, line: String) -> anyhow::Result<()> {
         if self.waited < self.printed_at + DELAY { Ok(()) } else { self.report(line) }
@@ -184,7 +187,7 @@ impl<'a> Follower<'a> {
 
     async fn timed<T>(&mut self, work: impl Future<Output = T>) -> T {
         let began = Instant::now();
-        let result = work.await;
+        let result = output::waiting_for(&self.awaited, work).await;
         self.waited += began.elapsed();
         result
     }

@@ -84,7 +84,8 @@ pub async fn wait(
         asked.iter().filter(is_late).map(|(name, _)| name.clone()).collect()
     };
     let read = || live::snapshot(client, &namespace, &name);
-    let snapshot = wait::until(timeout, read, |it| late(it).is_empty()).await?;
+    let snapshot =
+        wait::until("the nodes' measurements", timeout, read, |it| late(it).is_empty()).await?;
     let late = late(&snapshot);
     Ok((snapshot, late))
 }

@@ -19,7 +19,7 @@ use super::write::write_spec;
 use crate::exit::{Verdict, refuse};
 use crate::input::Object;
 use crate::output::render::plan_output::PlanView;
-use crate::output::{self, Text, interruption, terms};
+use crate::output::{self, Text, Tone, interruption, terms};
 use crate::source::liveness;
 
 /// The annotation with the generation that a command wrote last. A file that lacks it is older.
@@ -77,15 +77,15 @@ async fn ask_and_roll_out(
     interruption::leaves(terms::choose("the spec was not changed", "nothing was changed"));
     let outage = liveness::outage_if_known(&target.client, shown.live.as_ref()).await;
     liveness::warn(outage.as_deref(), true)?;
-    show(&shown, flags)?;
+    let is_covered = |earlier: &Consent| !shown.answer.stopped && earlier.covers(&shown.answer);
+    let was_accepted = flags.consent.as_ref().is_some_and(is_covered);
+    if !was_accepted {
+        show(&shown, flags)?;
+    }
     refuse_if_unfit(&shown, flags)?;
     let is_idle = shown.keeps_spec() && shown.answer.plan.is_none();
-    if !flags.is_agreed() && !is_idle {
-        match user::confirm(&question(&shown, target))? {
-            Some(true) => {}
-            Some(false) => refuse!("not applied"),
-            None => refuse!("not applied: no terminal to ask on; pass --yes"),
-        }
+    if !is_idle && !was_accepted {
+        ask(&question(&shown, target), flags)?;
     }
     let consent = Consent::to(&shown.answer);
     // Changes that need no approval start as soon as the spec is written, so check them now.
@@ -122,6 +122,64 @@ async fn ask_and_roll_out(
     Box::pin(Rollout { target, follower, detail, may_ask, applied, consent }.follow())
         .await
         .map(Some)
+}
+
+fn ask(question: &str, flags: &ApplyFlags) -> anyhow::Result<()> {
+    match if flags.is_agreed() { Some(true) } else { user::confirm(question)? } {
+        Some(true) => Ok(()),
+        Some(false) => refuse!("not applied"),
+        None => refuse!("not applied: no terminal to ask on; pass --yes"),
+    }
+}
+
+/// What a command does before it edits the spec.
+#[derive(Debug, Default)]
+pub struct Preparation {
+    /// One line for each step.
+    pub steps: Vec<String>,
+    /// What keeps those steps from being taken.
+    pub obstacles: Vec<String>,
+}
+
+/// Shows a preparation with the plan that would follow it, or else all obstacles of both, and asks.
+/// Returns the flags with which the edit needs no second question.
+pub(super) async fn ask_in_advance(
+    target: &Target<'_>,
+    assumed: &HostFields,
+    Preparation { steps, obstacles }: &Preparation,
+    flags: &ApplyFlags,
+) -> anyhow::Result<ApplyFlags> {
+    terms::set_verbose(flags.verbose);
+    let present = target.preview_as_reported().await?;
+    let mut obstacles = obstacles.clone();
+    obstacles.extend(present.effective_spec().and_then(|it| leaving_storage(&it, &present.edited)));
+    let mut shown = target.preview_assuming(Some(assumed)).await?;
+    shown.answer.stop_at_later_obstacle();
+    let mut text = Text::default();
+    if shown.answer.stopped || !obstacles.is_empty() {
+        if shown.answer.stopped {
+            short::show(&shown)?;
+        } else {
+            text.verdict(target.name(), Tone::Bad, "blocked");
+        }
+        text.facts(&obstacles.into_iter().map(|why| ("Cause", why)).collect::<Vec<_>>());
+        output::show(&text)?;
+        refuse!("not applied: nothing was changed");
+    }
+    if !steps.is_empty() {
+        text.line("First:");
+        for step in steps {
+            text.indented(step);
+        }
+        text.blank();
+    }
+    output::show(&text)?;
+    show(&shown, flags)?;
+    if !flags.dry_run {
+        refuse_if_unfit(&shown, flags)?;
+        ask(&question(&shown, target), flags)?;
+    }
+    Ok(ApplyFlags { consent: Some(Consent::to(&shown.answer)), ..flags.clone() })
 }
 
 /// Writes a spec whose changes all wait for approval, without following them. `None` if the stored

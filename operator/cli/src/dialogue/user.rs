@@ -133,6 +133,7 @@ impl User for Terminal {
         output::prompt(question.for_terminal())?;
         let mut line = String::new();
         stdin().read_line(&mut line).context("cannot read the reply")?;
+        output::end_silence();
         Ok(Some(line.trim().to_owned()))
     }
 }

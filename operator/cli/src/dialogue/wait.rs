@@ -4,23 +4,26 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
+use crate::output::waiting_for;
+
 const INTERVAL: Duration = Duration::from_millis(250);
 pub const ATTEMPTS: u32 = 10;
 
 /// Reads until the value is as wanted or the time is up, and returns the last result. A failed read
-/// is repeated too, because the API server may restart meanwhile.
+/// is repeated too, because the API server may restart meanwhile. `awaited` names the value for the user.
 pub async fn until<T, E>(
+    awaited: &str,
     timeout: Duration,
     mut read: impl AsyncFnMut() -> Result<T, E>,
     is_wanted: impl Fn(&T) -> bool,
 ) -> Result<T, E> {
     let began = Instant::now();
     loop {
-        let result = Box::pin(read()).await;
+        let result = waiting_for(awaited, read()).await;
         if result.as_ref().is_ok_and(&is_wanted) || began.elapsed() >= timeout {
             return result;
         }
-        sleep(INTERVAL).await;
+        waiting_for(awaited, sleep(INTERVAL)).await;
     }
 }
 
@@ -51,7 +54,8 @@ mod tests {
     async fn a_failed_read_is_repeated_and_the_last_result_is_returned() {
         let wait = async |secs, results: &[Result<u8, char>]| {
             let mut results = results.iter();
-            until(Duration::from_secs(secs), async || *results.next().unwrap(), |it| *it == 2).await
+            until("it", Duration::from_secs(secs), async || *results.next().unwrap(), |it| *it == 2)
+                .await
         };
         assert_eq!(wait(60, &[Ok(1), Err('x'), Ok(2), Ok(3)]).await, Ok(2));
         assert_eq!(wait(0, &[Ok(1), Ok(2)]).await, Ok(1));

@@ -15,8 +15,8 @@ use kube::{Resource, ResourceExt as _};
 use serde::Serialize;
 
 pub use self::stream::{
-    briefly, clear_screen, divert, is_brief, is_diverted, note, note_text, print_bytes, prompt,
-    quote, say, show, show_if_open, step,
+    briefly, clear_screen, divert, end_silence, is_brief, is_diverted, note, note_text,
+    print_bytes, prompt, quote, say, show, show_if_open, step, waiting_for,
 };
 pub use self::text::{GAP, Text, Tone, WIDTH, label, width};
 

@@ -3,12 +3,21 @@
 //! A closed pipe is not an error: a reader such as `head` has seen enough, and the command must
 //! still finish its work. `println!` would panic instead.
 
+use std::cell::Cell;
 use std::fmt::Display;
 use std::io::{self, ErrorKind, IsTerminal as _, Write};
+use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use tokio::time::{Instant, timeout_at};
 
 use super::{Text, escape};
+
+const LONGEST_SILENCE: Duration = Duration::from_secs(8);
+
+thread_local! {
+    static SPOKE_AT: Cell<Instant> = Cell::new(Instant::now());
+}
 
 tokio::task_local! {
     static RECEIVER: Box<dyn Fn(&Text)>;
@@ -98,12 +107,41 @@ pub fn note(line: impl Display) {
 /// Prints text on standard error.
 pub fn note_text(text: &Text) {
     if !to_receiver(text) {
+        end_silence();
         // There is no stream left on which a failure could be reported.
         let _ = anstream::stderr().write_all(text.coloured().as_bytes());
     }
 }
 
+/// Awaits `work`, and says what the command waits for whenever it has been silent for a while.
+pub fn waiting_for<T>(
+    what: impl Display,
+    work: impl Future<Output = T>,
+) -> impl Future<Output = T> {
+    let mut work = Box::pin(work);
+    async move {
+        // The page shows by itself that a command is running.
+        while !is_diverted() {
+            let outcome = timeout_at(SPOKE_AT.get() + LONGEST_SILENCE, &mut work).await;
+            // Other work of this command may have printed meanwhile.
+            if SPOKE_AT.get().elapsed() >= LONGEST_SILENCE {
+                note(format!("        still waiting for {what}"));
+            }
+            if let Ok(result) = outcome {
+                return result;
+            }
+        }
+        work.await
+    }
+}
+
+/// The user has just seen a line, or has typed one.
+pub fn end_silence() {
+    SPOKE_AT.set(Instant::now());
+}
+
 fn to_stdout(mut stream: impl Write, bytes: &[u8]) -> Result<bool> {
+    end_silence();
     match stream.write_all(bytes).and_then(|()| stream.flush()) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(false),

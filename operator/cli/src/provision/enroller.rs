@@ -24,7 +24,7 @@ use crate::provision::ssh::{Reach, Session};
 use crate::source::live::{allows_edits, is_connected};
 
 /// Three heartbeats of the default period, and the time in which the operator notices.
-const HEARTBEAT_EXPIRES_WITHIN: Duration = Duration::from_secs(110);
+pub const HEARTBEAT_EXPIRES_WITHIN: Duration = Duration::from_secs(110);
 
 /// Proxmox VE's firewall reads its files every ten seconds.
 const FIREWALL_FOLLOWS_WITHIN: Duration = Duration::from_secs(30);
@@ -254,7 +254,10 @@ impl Enroller<'_> {
         let read = async || {
             Ok(self.inventory.host(name.as_str()).await?.as_ref().is_some_and(is_connected))
         };
-        wait::until(HEARTBEAT_EXPIRES_WITHIN, read, |is_connected| !is_connected).await
+        wait::until("the old heartbeat to expire", HEARTBEAT_EXPIRES_WITHIN, read, |is_connected| {
+            !is_connected
+        })
+        .await
     }
 
     /// Fails if the host cannot reach the server, unless the returned firewall rule can change that.
@@ -276,7 +279,8 @@ impl Enroller<'_> {
     async fn wait_for_firewall(&self, session: &mut Session) -> Result<(), HostError> {
         let (host, port) = self.settings.endpoint()?;
         let reach = async || session.reaches(&host, port).await;
-        if wait::until(FIREWALL_FOLLOWS_WITHIN, reach, |it| *it == Reach::Connected).await?
+        if wait::until("the firewall", FIREWALL_FOLLOWS_WITHIN, reach, |it| *it == Reach::Connected)
+            .await?
             != Reach::Connected
         {
             return Err(HostError::ApiUnreachable(self.settings.server.clone()));

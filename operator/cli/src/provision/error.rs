@@ -40,8 +40,8 @@ pub enum HostError {
     )]
     StillManaged { host: HostName, server: String, namespace: String },
     #[error(
-        "the PveHost {0} has the role Member; to make it a witness, first set its `spec.role` to \
-         Witness"
+        "the PveHost {0} has the role Member; to make it a witness, first run `kubectl pvecm host \
+         remove {0}`"
     )]
     NotWitness(HostName),
     #[error(

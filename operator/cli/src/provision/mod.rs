@@ -25,7 +25,7 @@ use pvecm_crds::PveHost;
 use pvecm_crds::decode::Decoded;
 use tokio::time::sleep;
 
-pub use self::enroller::{Checked, Enroller, missing_rules};
+pub use self::enroller::{Checked, Enroller, HEARTBEAT_EXPIRES_WITHIN, missing_rules};
 pub use self::error::HostError;
 pub use self::package::{Package, PackageArg};
 use crate::connection::Connection;
@@ -59,7 +59,8 @@ impl Inventory {
         let api = Api::<Decoded<PveHost>>::namespaced(client.clone(), &namespace);
         let hosts = live::list(&api, &ListParams::default()).await?;
         let outage = async || anyhow::Ok(liveness::outage_if_known(&client, None).await);
-        if wait::until(OPERATOR_TIMEOUT, outage, Option::is_none).await?.is_some() {
+        if wait::until("pvecm-operator", OPERATOR_TIMEOUT, outage, Option::is_none).await?.is_some()
+        {
             bail!("{}; `kubectl pvecm check` shows the fix", output::terms::no_operator());
         }
         Ok(Self { client, namespace, hosts })
@@ -82,7 +83,13 @@ impl Inventory {
             .with_context(|| format!("cannot create the namespace {name}"))?;
         note(format!("created the namespace {name}"));
         let maps = Api::<ConfigMap>::namespaced(self.client.clone(), name);
-        wait::until(OPERATOR_TIMEOUT, || maps.get_opt("kube-root-ca.crt"), Option::is_some).await?;
+        wait::until(
+            "pvecm-operator",
+            OPERATOR_TIMEOUT,
+            || maps.get_opt("kube-root-ca.crt"),
+            Option::is_some,
+        )
+        .await?;
         Ok(())
     }
 
@@ -114,7 +121,7 @@ impl Inventory {
         is_wanted: impl Fn(&PveHost) -> bool,
     ) -> anyhow::Result<bool> {
         let read = async || Ok(self.host(name).await?.as_ref().is_some_and(&is_wanted));
-        wait::until(timeout, read, |is_reached| *is_reached).await
+        wait::until("the agent to connect", timeout, read, |is_reached| *is_reached).await
     }
 
     async fn host(&self, name: &str) -> anyhow::Result<Option<PveHost>> {

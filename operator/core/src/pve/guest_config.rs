@@ -214,7 +214,7 @@ impl GuestConfig {
         amount.and_then(|amount| amount.split(',').next()?.parse().ok()).unwrap_or(512)
     }
 
-    pub(crate) fn is_template(&self) -> bool {
+    pub fn is_template(&self) -> bool {
         self.value("template") == Some("1")
     }
 

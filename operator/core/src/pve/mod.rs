@@ -1,5 +1,6 @@
 //! Models of Proxmox VE's files in /etc/pve, other than corosync.conf.
 
+pub mod chores;
 pub mod datacenter;
 pub mod guest_access;
 pub mod guest_config;

@@ -88,7 +88,7 @@ pub(crate) fn awaits_cleanup(view: &HostView, observed: &ObservedCluster) -> boo
 
 /// The number of guests in the cluster's directory of a node that is not in the nodelist. The
 /// lowest report counts, because the others may predate a cleanup.
-pub(crate) fn leftover_guests(observed: &ObservedCluster, node: &str) -> usize {
+pub fn leftover_guests(observed: &ObservedCluster, node: &str) -> usize {
     let count = |view: &HostView| {
         let mut directories = view.node_directories.leftover.iter();
         directories.find(|(name, _)| name.as_str() == node).map_or(0, |(_, guests)| *guests)

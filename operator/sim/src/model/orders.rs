@@ -43,7 +43,11 @@ impl World {
                 return order.failure("it was killed");
             }
             // Each guest of the model starts as soon as it can.
-            Action::Check | Action::Download | Action::Start => {}
+            Action::Check
+            | Action::Download
+            | Action::Start
+            | Action::LeaveRules
+            | Action::LeaveSettings => {}
             Action::CheckPackages => findings.packages = 1,
             Action::Install => (findings.packages, findings.needs_reboot) = (1, true),
             Action::Migrate | Action::MigrateWithDisks => {

@@ -145,8 +145,6 @@ impl World {
                     && desired.options.device.is_none()
             }
             Fault::DamageOfNewest => members.len() > 2 && !self.features.has(Feature::Ha),
-            // The join removes the QDevice for a while, and is refused if quorum needs its votes (guides/repair.md).
-            Fault::Reinstall => !String::from_utf8_lossy(&conf).contains("algorithm: lms"),
             _others => true,
         };
         (fits && (!needs_others || self.is_quorate_without(at, &conf))).then_some((at, drawn))

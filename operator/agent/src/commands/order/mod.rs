@@ -1,7 +1,7 @@
 //! `pvecm-agent order ID`: carries out one order of a maintenance, outside the agent's sandbox.
 
 mod apt;
-mod programs;
+pub(super) mod programs;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -12,6 +12,7 @@ use jiff::Zoned;
 use jiff::civil::Time;
 use jiff::tz::TimeZone;
 use pvecm_core::ids::NodeName;
+use pvecm_core::pve::chores::HA_PLACEMENT;
 use pvecm_core::pve::node_settings::SettingKind;
 use pvecm_core::pve::references::ReferenceKind;
 use pvecm_core::rollout::maintenance::orders::{Action, Findings, Order, OrderResult, OrderState};
@@ -22,10 +23,12 @@ use self::programs::Programs;
 use crate::adapters::{KILLED, OrderFiles, replace_file};
 use crate::host::ceph::query;
 use crate::host::maintenance::{guest, obstacles, recovery};
+use crate::kinds::remove::do_chores;
 use crate::ports::Host;
 
 /// A node's turn waits for a backup job that is due within this time.
 const DUE_WITHIN_SECS: i64 = 30 * 60;
+const HA_BEGINS_WITHIN: Duration = Duration::from_secs(90);
 const LONGEST_TASK: Duration = Duration::from_hours(24);
 
 pub async fn run(id: &str) -> anyhow::Result<()> {
@@ -67,6 +70,8 @@ async fn perform(
         }
         Action::Download => apt::download(programs)?,
         Action::Install => apt::install(programs, findings)?,
+        Action::LeaveRules => return do_chores(host, &order.node, &HA_PLACEMENT).await,
+        Action::LeaveSettings => return do_chores(host, &order.node, &ReferenceKind::ALL).await,
         Action::Reboot => return programs.run("systemctl", &["reboot"]).map(drop),
         Action::Migrate | Action::MigrateWithDisks | Action::Start => {
             return handle_guest(host, order, programs);
@@ -145,7 +150,25 @@ fn handle_guest(host: &Host, order: &Order, programs: &Programs) -> anyhow::Resu
     if order.action == Action::MigrateWithDisks && !guest.is_container {
         words.extend(["--with-local-disks", "1"]);
     }
-    programs.run(program, &words).map(drop)
+    programs.run(program, &words)?;
+    if target.is_some() { await_departure(host, id, &guest.node) } else { Ok(()) }
+}
+
+/// For a guest under HA, `qm migrate` only asks HA, which reports no failure to it.
+fn await_departure(host: &Host, id: u32, node: &str) -> anyhow::Result<()> {
+    let began = Instant::now();
+    let mut worked_at = began;
+    while host.node_files.guests()?.get(&id).is_some_and(|owner| owner == node) {
+        if host.guests.runs_task_for(id) {
+            worked_at = Instant::now();
+        }
+        ensure!(
+            worked_at.elapsed() < HA_BEGINS_WITHIN && began.elapsed() < LONGEST_TASK,
+            "HA has not moved the guest; run `ha-manager status`"
+        );
+        thread::sleep(Duration::from_millis(200));
+    }
+    Ok(())
 }
 
 /// A guest that was locked before its order began.

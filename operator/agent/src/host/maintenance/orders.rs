@@ -92,7 +92,11 @@ fn answer_without_start(
         return Some(waits(String::new()));
     }
     match order.action {
-        Action::Check | Action::CheckPackages | Action::Download => None,
+        Action::Check
+        | Action::CheckPackages
+        | Action::Download
+        | Action::LeaveRules
+        | Action::LeaveSettings => None,
         Action::Install => obstacles::busy(host).map(waits),
         Action::Reboot => before_reboot(host, order, readiness),
         Action::Migrate | Action::MigrateWithDisks | Action::Start => {

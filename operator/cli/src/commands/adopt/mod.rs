@@ -335,7 +335,8 @@ impl Spec {
 
 async fn import(inventory: &Inventory, name: &str, hosts: &[HostName]) -> anyhow::Result<Import> {
     let read = || Import::live(&inventory.client, &inventory.namespace, name, hosts, false);
-    wait::until(IMPORT_TIMEOUT, read, |import| import.object().is_some()).await
+    wait::until("the agents' reports", IMPORT_TIMEOUT, read, |import| import.object().is_some())
+        .await
 }
 
 #[cfg(test)]

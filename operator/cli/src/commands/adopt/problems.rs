@@ -49,8 +49,13 @@ pub(super) async fn show(
             .iter()
             .all(|kind| live::condition(cluster, kind, "True").is_some())
     };
-    let cluster =
-        wait::until(LISTED_WITHIN, || live::cluster(client, namespace, name), is_fine).await?;
+    let cluster = wait::until(
+        "the health checks",
+        LISTED_WITHIN,
+        || live::cluster(client, namespace, name),
+        is_fine,
+    )
+    .await?;
     let mut text = Text::default();
     if is_fine(&cluster) {
         text.verdict(name, Tone::Good, "Ready");

@@ -88,7 +88,8 @@ pub async fn try_cluster(
         Box::pin(measure::wait(client, &snapshot, &asked, ANSWERED_WITHIN, answered)).await?;
     let name = snapshot.cluster.name_any();
     let read = || live::snapshot(client, namespace, &name);
-    let snapshot = Box::pin(wait::until(LISTED_WITHIN, read, is_list_current)).await?;
+    let snapshot =
+        Box::pin(wait::until("the health checks", LISTED_WITHIN, read, is_list_current)).await?;
     Ok(Tried { cluster: snapshot.cluster, asked: asked.len(), late })
 }
 

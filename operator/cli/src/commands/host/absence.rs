@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 
 use crate::connection::Connection;
 use crate::connection::field_owner::{own_patch, owner};
+use crate::dialogue::editor::Editor;
 use crate::dialogue::wait;
 use crate::exit::{Verdict, refuse};
-use crate::output::{Text, show};
+use crate::output::{self, Text, show};
 use crate::source::live::{self, is_connected, node_name};
 
 /// The advice for a host that is about to be declared dead, but whose agent is still connected.
@@ -44,6 +45,21 @@ pub async fn run(
     let (client, namespace) = connection.connect().await?;
     let name = live::host_name(&client, &namespace, name).await?;
     set(&client, &namespace, &name, statement, Timestamp::now()).await.map(|()| Verdict::Fine)
+}
+
+pub fn is_dead(host: &PveHost) -> bool {
+    host.spec.absence.as_ref().is_some_and(|stated| stated.kind == AbsenceKind::Dead)
+}
+
+/// Declares a host dead or away, as a step of another command.
+pub async fn declare(editor: &Editor, host: &PveHost, statement: Statement) -> anyhow::Result<()> {
+    let Editor { client, namespace, .. } = editor;
+    let name = host.name_any();
+    output::briefly(true, set(client, namespace, &name, Some(statement), Timestamp::now())).await
+}
+
+pub async fn withdraw(editor: &Editor, host: &PveHost) -> anyhow::Result<()> {
+    set(&editor.client, &editor.namespace, &host.name_any(), None, Timestamp::now()).await
 }
 
 /// Like [`run`], with an existing client.
@@ -116,15 +132,16 @@ fn confirmation(host: &PveHost, kind: Option<AbsenceKind>) -> Text {
         (Some(AbsenceKind::Dead), Role::Member) => (
             "dead",
             "Once no other node can reach it, it is removed from the nodelist, and the authkey is \
-             rotated. Both changes wait for `kubectl pvecm approve` unless `rollout.maxRisk` \
-             allows them. Keep the machine off until it is removed, or it may start guests that \
+             rotated. `kubectl pvecm repair` recovers its guests, and asks for both changes. Keep the machine off until it is removed, or it may start guests that \
              have moved to other nodes.",
         ),
         (Some(AbsenceKind::Away), Role::Member) => ("away", AWAY_EFFECT),
     };
     text.line(format!("{name} is declared {state}"));
     let undo = format!("`kubectl pvecm host back {} -n {namespace}`", host.name_any());
-    text.facts(&[("Effect", effect.to_owned()), ("Withdraw", undo)]);
+    if !output::is_brief() {
+        text.facts(&[("Effect", effect.to_owned()), ("Withdraw", undo)]);
+    }
     text
 }
 

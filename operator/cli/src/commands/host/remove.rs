@@ -1,15 +1,20 @@
 //! `kubectl pvecm host remove`: deletes the `PveHost` of a machine that no cluster uses.
 
-use anyhow::Context as _;
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use kube::{Api, Client, ResourceExt as _};
 use pvecm_crds::{HOST_FINALIZER, PveCluster, PveHost};
 use serde_json::json;
 
 use crate::connection::Connection;
+use crate::dialogue::wait;
 use crate::exit::{Verdict, refuse};
 use crate::output;
 use crate::source::live;
+
+const DELETED_WITHIN: Duration = Duration::from_secs(60);
 
 pub async fn run(given: &str, connection: &Connection) -> anyhow::Result<Verdict> {
     let (client, namespace) = connection.connect().await?;
@@ -29,8 +34,31 @@ async fn remove(client: &Client, namespace: &str, given: &str) -> anyhow::Result
     Ok(Verdict::Fine)
 }
 
+/// Deletes clusters, and then hosts. The operator needs the hosts until it has released the clusters.
+pub async fn delete_objects(
+    client: &Client,
+    namespace: &str,
+    clusters: &[PveCluster],
+    hosts: &[PveHost],
+) -> anyhow::Result<()> {
+    let api = Api::<PveCluster>::namespaced(client.clone(), namespace);
+    for name in clusters.iter().map(PveCluster::name_any) {
+        let deleted = api.delete(&name, &DeleteParams::default()).await;
+        deleted.with_context(|| format!("cannot delete PveCluster {name}"))?;
+        let awaited = format!("pvecm-operator to release {name}");
+        let read = || api.get_metadata_opt(&name);
+        if wait::until(&awaited, DELETED_WITHIN, read, Option::is_none).await?.is_some() {
+            bail!("{name} is still there; run `kubectl pvecm check`");
+        }
+    }
+    for name in hosts.iter().map(PveHost::name_any) {
+        delete_host(client, namespace, &name).await?;
+    }
+    Ok(())
+}
+
 /// Deletes a `PveHost` at once. The operator, which would remove its finalizer, may be gone already.
-pub async fn delete_host(client: &Client, namespace: &str, name: &str) -> anyhow::Result<()> {
+async fn delete_host(client: &Client, namespace: &str, name: &str) -> anyhow::Result<()> {
     let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
     let deleted = api.delete(name, &DeleteParams::default()).await;
     let deleted = deleted.with_context(|| format!("cannot remove the host {name}"))?;

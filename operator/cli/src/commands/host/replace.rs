@@ -3,7 +3,7 @@
 //! Each run reads the current state and takes the next step. The command is run once before the
 //! new host is installed, and once after. `host dead` and `host back` can do the same.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use jiff::Timestamp;
@@ -14,11 +14,13 @@ use pvecm_crds::decode::{self, Decoded};
 use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveCluster, PveHost};
 
-use super::absence::{POWER_OFF, Statement, set};
+use super::absence::{POWER_OFF, Statement, is_dead, set};
 use crate::connection::Connection;
 use crate::dialogue::wait;
 use crate::exit::{Verdict, refuse};
 use crate::source::live::{self, is_connected, unknown_nodelist};
+
+const PLANNED_WITHIN: Duration = Duration::from_secs(5);
 
 /// Takes the next step. `because` is how the administrator knows that the old host is off.
 pub async fn run(
@@ -42,7 +44,7 @@ async fn step(
     let sight = Snapshot::take(client, namespace, name).await?;
     let now = Timestamp::now();
     if !sight.is_dead(now) {
-        if is_connected(&sight.host) && sight.was_declared_dead() {
+        if is_connected(&sight.host) && is_dead(&sight.host) {
             // The declaration has expired, so the operator already accepts the connected agent.
             return set(client, namespace, name, None, now).await;
         }
@@ -56,8 +58,18 @@ async fn step(
         set(client, namespace, name, Some(dead), now).await?;
     }
     let read = || Snapshot::take(client, namespace, name);
-    match wait::until(timeout, read, |sight| !sight.is_being_removed()).await?.state() {
-        ReplaceState::Listed(why) => refuse!("{name} is still in the nodelist: {why}"),
+    let awaited = format!("the removal of {name}");
+    // The cluster is stalled until the operator has seen the declaration.
+    let began = Instant::now();
+    let is_over = |sight: &Snapshot| {
+        !sight.is_being_removed()
+            || sight.has(kind::STALLED, None) && began.elapsed() >= PLANNED_WITHIN
+    };
+    match wait::until(&awaited, timeout, read, is_over).await?.state() {
+        ReplaceState::Listed(why) => refuse!(
+            "{name} is still in the nodelist: {why}. `kubectl pvecm repair -n {namespace}` leads \
+             through its removal"
+        ),
         ReplaceState::OldIsBack => refuse!(
             "{name} has left the nodelist, but the connected agent is on the old machine; power it \
              off. If it is the new machine, enrolled too early, let it join with \
@@ -116,11 +128,7 @@ impl Snapshot {
     /// Whether the host is declared dead, and the declaration has not expired.
     fn is_dead(&self, now: Timestamp) -> bool {
         let until = self.host.spec.absence.as_ref().and_then(|stated| stated.until.as_ref());
-        self.was_declared_dead() && until.is_none_or(|end| now < end.0)
-    }
-
-    fn was_declared_dead(&self) -> bool {
-        self.host.spec.absence.as_ref().is_some_and(|stated| stated.kind == AbsenceKind::Dead)
+        is_dead(&self.host) && until.is_none_or(|end| now < end.0)
     }
 
     fn state(&self) -> ReplaceState {
@@ -145,17 +153,18 @@ impl Snapshot {
 
     fn is_being_removed(&self) -> bool {
         let is_listed = matches!(self.state(), ReplaceState::Listed(_));
-        is_listed && !is_connected(&self.host) && !self.waits_for_approval()
+        let waits_for_approval = self.has(kind::RECONCILING, Some(reason::WAITING_FOR_APPROVAL));
+        is_listed && !is_connected(&self.host) && !waits_for_approval
     }
 
-    /// Whether a change waits for approval, perhaps from the user who runs this command.
-    fn waits_for_approval(&self) -> bool {
-        let statuses = self.clusters.iter().filter_map(|cluster| cluster.status.as_ref());
-        let mut conditions = statuses.flat_map(|status| &status.conditions);
-        conditions.any(|condition| {
-            condition.type_ == kind::RECONCILING
-                && condition.status == "True"
-                && condition.reason == reason::WAITING_FOR_APPROVAL
+    /// Whether a cluster that lists the host has this condition, with this reason if one is given.
+    fn has(&self, kind: &str, reason: Option<&str>) -> bool {
+        let clusters = self.clusters.iter().filter(|cluster| self.is_listed(cluster).is_some());
+        let mut conditions = clusters.flat_map(|it| &it.status).flat_map(|it| &it.conditions);
+        conditions.any(|it| {
+            it.type_ == kind
+                && it.status == "True"
+                && reason.is_none_or(|reason| it.reason == reason)
         })
     }
 
@@ -257,18 +266,19 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_command_returns_when_the_removal_needs_approval() {
-        let mut waits = listing(true);
-        waits["status"]["conditions"] = json!([{
-            "type": "Reconciling", "status": "True", "reason": "WaitingForApproval", "message": "",
-            "lastTransitionTime": "1970-01-01T00:00:00Z",
-        }]);
-        let server = server(&[waits, remembering(), dead(host("n3", false, "old"))]);
-        let timeout = Duration::from_secs(600);
-        let client = client(&server);
-        let answer = Box::pin(step(&client, "pve", "n3", None, timeout));
-        let answer = tokio::time::timeout(Duration::from_secs(60), answer).await;
-        assert!(answer.unwrap().unwrap_err().is::<crate::exit::Refusal>());
+    async fn the_command_returns_when_the_removal_needs_approval_or_is_blocked() {
+        for (kind, reason) in [("Reconciling", "WaitingForApproval"), ("Stalled", "HaNotIdle")] {
+            let mut waits = listing(true);
+            waits["status"]["conditions"] = json!([{
+                "type": kind, "status": "True", "reason": reason, "message": "",
+                "lastTransitionTime": "1970-01-01T00:00:00Z",
+            }]);
+            let server = server(&[waits, remembering(), dead(host("n3", false, "old"))]);
+            let client = client(&server);
+            let answer = Box::pin(step(&client, "pve", "n3", None, Duration::from_secs(600)));
+            let answer = tokio::time::timeout(Duration::from_secs(60), answer).await;
+            assert!(answer.unwrap().unwrap_err().to_string().contains("pvecm repair"));
+        }
     }
 
     /// `recover` declares hosts dead only for a limited time.

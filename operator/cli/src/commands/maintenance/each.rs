@@ -15,7 +15,7 @@ use super::permission::{Flags, Gate};
 use super::run_state::{self, COMMAND, REMAINING, RESUME};
 use super::turn::Turn;
 use super::{guests, open_run, own_node};
-use crate::commands::spec::nodes::host_of;
+use crate::commands::members::host_of;
 use crate::connection::{Connection, node_server};
 use crate::dialogue::user;
 use crate::exit::{Refusal, refuse};

@@ -47,6 +47,31 @@ pub fn forecast(snapshot: &ClusterSnapshot, node: &str, options: Options) -> For
     forecast
 }
 
+/// What would become of all guests of a node that leaves.
+pub fn forecast_of_leaving(
+    snapshot: &ClusterSnapshot,
+    node: &str,
+    guests: &BTreeSet<u32>,
+    options: Options,
+) -> Forecast {
+    let table = snapshot.guest_table();
+    let placer = Placer {
+        table: &table,
+        nodes: &BTreeMap::new(),
+        options,
+        moves_ha_guests: false,
+        may_stop: None,
+        upgraded: &[],
+    };
+    let placement = placer.place(node, guests, &other_nodes(snapshot, node));
+    let mut obstacles = placement.obstacles();
+    if harm::kill(node, Some(guests), &table, &snapshot.observed()).is_some() {
+        let arm = "run `ha-manager crm-command arm-ha`";
+        obstacles.push(format!("HA is disarmed, so it does not move its guests off {node}; {arm}"));
+    }
+    Forecast { obstacles, effects: placement.effects() }
+}
+
 /// One line for each guest that the administrator's command may fail to move off a node.
 pub fn drain_effects(snapshot: &ClusterSnapshot, node: &str, options: Options) -> Vec<String> {
     let mut lines = hindered(snapshot, node);

@@ -51,6 +51,7 @@ impl From<Options> for core::Options {
             no_ha: given.no_ha,
             no_noout: given.no_noout,
             ignore_ceph: given.ignore_ceph,
+            is_leaving: false,
         }
     }
 }

@@ -11,14 +11,14 @@ use pvecm_core::rollout::maintenance::comeback::CEPH;
 use pvecm_core::situation::guest_table::named_guests;
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::{
-    Maintenance, MaintenanceState, RETRY_ANNOTATION, WITHOUT_ANNOTATION,
+    LEAVING_ANNOTATION, Maintenance, MaintenanceState, RETRY_ANNOTATION, WITHOUT_ANNOTATION,
 };
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::open_run;
 use super::options::request;
-use crate::commands::spec::nodes::host_of;
+use crate::commands::members::host_of;
 use crate::connection::field_owner::own_patch;
 use crate::connection::{Connection, completion};
 use crate::dialogue::editor::Editor;
@@ -30,6 +30,8 @@ use crate::source::live::ClusterSnapshot;
 
 /// The hosts may report the failure of a migration before they report that it was not needed.
 const STUCK_FOR: Duration = Duration::from_secs(5);
+/// A task of Proxmox VE or a move by HA may end within this time.
+const UNSETTLED_FOR: Duration = Duration::from_secs(20);
 
 /// The flags of all `maintenance` commands.
 #[derive(Debug, Clone, clap::Args)]
@@ -150,6 +152,10 @@ impl Gate {
             }
         })
         .await?;
+        Box::pin(self.await_answer(node, patience)).await
+    }
+
+    async fn await_answer(&self, node: &str, patience: Duration) -> anyhow::Result<()> {
         let began = Instant::now();
         let decided = self.follow(|now| match now.filter(|it| it.node == node)? {
             it if it.state == MaintenanceState::Granted => Some(Ok(())),
@@ -165,8 +171,31 @@ impl Gate {
         // The next request must not find this answer.
         let is_answer = |it: &Maintenance| it.node == node && it.state == MaintenanceState::Refused;
         let is_gone = |cluster: &PveCluster| !cluster.maintenance().is_some_and(is_answer);
-        wait::until(self.timeout, || self.editor.cluster(), is_gone).await?;
-        refuse!("{node} must not go down: {why}{way_out}")
+        wait::until("the end of the request", self.timeout, || self.editor.cluster(), is_gone)
+            .await?;
+        let verdict =
+            if self.options.is_leaving { "cannot be emptied" } else { "must not go down" };
+        refuse!("{node} {verdict}: {why}{way_out}")
+    }
+
+    /// Moves all guests off a node that is to leave, and takes it out of rules, storages and jobs.
+    pub async fn empty(&self, node: &str) -> anyhow::Result<()> {
+        let cluster = self.cluster().await?;
+        open_run::require_no_run(&cluster)?;
+        interruption::leaves(format!(
+            "the guests go on leaving {node}, which stays a member. Repeat the command to remove it, \
+             or end this with `{}`",
+            self.end_command()
+        ));
+        let annotations = cluster.annotations();
+        if cluster.maintenance_request() == Some(node)
+            && annotations.contains_key(LEAVING_ANNOTATION)
+        {
+            Box::pin(self.await_answer(node, UNSETTLED_FOR)).await?;
+        } else {
+            Box::pin(self.begin(node, UNSETTLED_FOR)).await?;
+        }
+        self.withdraw(node).await
     }
 
     /// Goes on with a permission that was given earlier. HA moves no guest afterwards.

@@ -13,7 +13,7 @@ use super::open_run::{next_steps, require_no_run};
 use super::options::Options;
 use super::permission::{Flags, Gate};
 use super::run_state;
-use crate::commands::spec::nodes::host_of;
+use crate::commands::members::host_of;
 use crate::dialogue::user;
 use crate::exit::refuse;
 use crate::output::{self, Text, Tone, interruption};

@@ -1,16 +1,22 @@
 //! Decides which changes `repair` may approve. Any other change waits for the administrator.
 
-use pvecm_core::change::{Action, RepairAction, Stage};
+use kube::ResourceExt as _;
+use pvecm_core::change::{Action, RepairAction, Stage, StageKind};
 use pvecm_core::ids::HostName;
+use pvecm_crds::PveHost;
 use pvecm_crds::cluster::Node;
 
-use crate::source::live::ClusterSnapshot;
+use super::missing::Missing;
+use crate::source::live::{ClusterSnapshot, node_name};
 
-/// The changes that `--standalone` asks for, besides the repairs.
+/// The changes that `--standalone` or the answers about missing nodes ask for, besides the repairs.
 #[derive(Debug, Default)]
 pub(super) struct Mandate {
-    /// The nodes that become standalone, by their own names and those of their hosts.
+    /// The nodes that leave, by their own names and those of their hosts. The old machine of a node
+    /// that returns counts too.
     leaving: Vec<String>,
+    /// The hosts that may join again. `None` if no node was missing.
+    returning: Option<Vec<String>>,
     /// The generation of the spec in which their removal is the only edit that is not met. Its other
     /// changes follow from that, such as a QDevice for the remaining nodes.
     own_generation: Option<i64>,
@@ -26,7 +32,19 @@ impl Mandate {
             Some(settled) if !hosts.is_empty() => Some(settled + 1),
             Some(_) | None => None,
         };
-        Self { leaving: [nodes, &hosts].concat(), own_generation }
+        Self { leaving: [nodes, &hosts].concat(), returning: None, own_generation }
+    }
+
+    pub fn for_missing(missing: &Missing) -> Self {
+        let returning = || missing.returning.iter().chain(&missing.reinstalled);
+        let all = returning().chain(&missing.gone);
+        let leaving: Vec<_> = all.flat_map(|host| [node_name(host), host.name_any()]).collect();
+        let returning = leaving.first().map(|_| returning().map(PveHost::name_any).collect());
+        Self { leaving, returning, own_generation: None }
+    }
+
+    pub const fn names_nodes(&self) -> bool {
+        !self.leaving.is_empty()
     }
 
     /// Whether the open change is a repair, or follows from one or from `--standalone`.
@@ -41,12 +59,26 @@ impl Mandate {
         if !removed.is_empty() {
             return Ok(removed.iter().all(|node| self.leaving.contains(node)));
         }
-        Ok(state.has_open_repair())
+        Ok(self.follows_loss(&change.stages) || state.has_open_repair())
+    }
+
+    /// Whether the stages bring a missing node back, or fit the QDevice to the nodes that are left.
+    fn follows_loss(&self, stages: &[Stage]) -> bool {
+        let Some(returning) = &self.returning else { return false };
+        let joins = stages.iter().filter(|stage| matches!(stage.kind(), StageKind::Join { .. }));
+        let joiners: Vec<_> = joins.flat_map(|stage| stage.joining.values()).collect();
+        if !joiners.is_empty() {
+            return joiners.iter().all(|host| returning.iter().any(|it| it == host.as_str()));
+        }
+        let has = |action| stages.iter().any(|stage| stage.has_action(&action));
+        has(Action::StartDevice {}) || has(Action::StopDevice {})
     }
 
     /// Making all nodes standalone deletes the PveCluster.
     fn dissolves_cluster(&self, snapshot: &ClusterSnapshot) -> bool {
-        !self.leaving.is_empty() && snapshot.cluster.metadata.deletion_timestamp.is_some()
+        self.returning.is_none()
+            && self.names_nodes()
+            && snapshot.cluster.metadata.deletion_timestamp.is_some()
     }
 }
 

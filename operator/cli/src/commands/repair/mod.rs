@@ -9,6 +9,7 @@ mod choice;
 mod healthy;
 mod lost_writes;
 mod mandate;
+mod missing;
 mod other_files;
 mod reinstalled;
 pub mod standalone;
@@ -21,14 +22,16 @@ use pvecm_core::change::PlanIdentity;
 use pvecm_core::health::Code;
 use pvecm_core::plan::stale_link;
 use pvecm_core::reason::{Cause, is_progress};
-use pvecm_crds::PveChange;
-use pvecm_crds::PveCluster;
-use pvecm_crds::PveClusterSpec;
 use pvecm_crds::condition::kind;
+use pvecm_crds::{PveChange, PveCluster, PveClusterSpec, PveHost};
 
 use self::lost_writes::Choices;
 use self::mandate::Mandate;
+use self::missing::Missing;
 use super::cluster_arg::ClusterArg;
+use super::host::absence::is_dead;
+use super::host_spec;
+use super::maintenance::guests::online_nodes;
 use crate::connection::Connection;
 use crate::dialogue::approval::removes_dead_nodes;
 use crate::dialogue::editor::Editor;
@@ -38,9 +41,10 @@ use crate::dialogue::rollout::{progress, waiting_plan};
 use crate::dialogue::user::{self, Detail};
 use crate::exit::{Verdict, refuse};
 use crate::input::duration;
-use crate::output::render::{problems, verdict};
+use crate::output::render::{cures, problems, verdict};
 use crate::output::{self, Text, Tone, interruption, terms};
 use crate::source::live::{self, ClusterSnapshot, condition};
+use crate::source::plan;
 
 /// A problem is listed after up to 15 s, and a repair is not repeated for 20 s.
 const NOTHING_FOLLOWS: Duration = Duration::from_secs(35);
@@ -69,6 +73,9 @@ pub struct Args {
     /// A storage that a standalone node may keep sharing with the others.
     #[arg(long, value_name = "STORAGE", requires = "standalone")]
     share_storage: Vec<String>,
+    /// Reconnect the nodes although one side's configuration of this guest is lost.
+    #[arg(long, value_name = "guest/ID")]
+    accept_loss: Vec<String>,
     /// How long to go on.
     #[arg(long, default_value = "15m", value_name = "DURATION")]
     #[arg(value_parser = duration::parse_timeout)]
@@ -84,6 +91,8 @@ struct Session<'a> {
     editor: &'a Editor,
     follower: Follower<'a>,
     mandate: Mandate,
+    /// The nodes for whose return the command waits.
+    awaited: Vec<String>,
     /// The plans of the approved changes.
     approved: Vec<Option<PlanIdentity>>,
     /// The problems of the last step, which are not printed again.
@@ -99,18 +108,45 @@ struct Session<'a> {
 
 /// Runs `repair`. The exit code is 0 only if the cluster ends healthy, or is dissolved.
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
-    let files = args.reinstalled.read_if_named(connection)?;
+    let named = args.reinstalled.node();
+    // A wrong file is refused before any request.
+    named.map(|_| args.reinstalled.read(connection)).transpose()?;
     let editor = Editor::open(connection, args.cluster.name()).await?;
     let snapshot = editor.snapshot().await?;
     refuse_beside_old_disk(&snapshot.cluster)?;
+    let mut missing = Missing::default();
     if args.standalone.is_empty() {
-        Box::pin(reinstalled::prepare(&args.reinstalled, files, args.yes, &snapshot, connection))
-            .await?;
+        missing = Box::pin(Missing::ask(&editor, &snapshot, named, args.yes)).await?;
+        Box::pin(missing.prepare(&editor, &args.reinstalled, args.yes, connection)).await?;
     }
+    Box::pin(accept_losses(&editor, &args.accept_loss)).await?;
     interruption::leaves(
         "only a repair that you have approved goes on; run the command again for the others",
     );
-    Box::pin(repair_from(&editor, args, snapshot)).await
+    let verdict = Box::pin(repair_from(&editor, args, &missing)).await?;
+    for host in missing.reinstalled.iter().filter(|_| verdict == Verdict::Fine) {
+        Box::pin(reinstalled::offer_start(&editor, &live::node_name(host), args.yes)).await?;
+    }
+    Ok(verdict)
+}
+
+/// Accepts the loss of each guest on the hosts that have it.
+async fn accept_losses(editor: &Editor, losses: &[String]) -> anyhow::Result<()> {
+    for loss in losses {
+        let snapshot = editor.snapshot().await?;
+        let has_it = |host: &&PveHost| {
+            host.status.iter().flat_map(|it| &it.guests).any(|id| format!("guest/{id}") == *loss)
+        };
+        let owners: Vec<_> = snapshot.hosts.values().filter(has_it).collect();
+        if owners.is_empty() {
+            refuse!("no node has {loss}; check --accept-loss");
+        }
+        for host in owners {
+            let accept = |host: &mut PveHost| host.spec.accept_losses(std::slice::from_ref(loss));
+            host_spec::set(editor, &host.name_any(), accept).await?;
+        }
+    }
+    Ok(())
 }
 
 /// On the old disk's own server, a repair could give the old cluster quorum.
@@ -126,27 +162,31 @@ fn refuse_beside_old_disk(cluster: &PveCluster) -> anyhow::Result<()> {
 
 /// Like [`run`], for a cluster that is known. It logs in to no host.
 pub async fn repair(editor: &Editor, args: &Args) -> anyhow::Result<Verdict> {
-    Box::pin(repair_from(editor, args, editor.snapshot().await?)).await
+    Box::pin(repair_from(editor, args, &Missing::default())).await
 }
 
-async fn repair_from(
-    editor: &Editor,
-    args: &Args,
-    mut snapshot: ClusterSnapshot,
-) -> anyhow::Result<Verdict> {
-    let mut mandate = Mandate::default();
-    let has_acted = !args.standalone.is_empty();
-    if has_acted {
+async fn repair_from(editor: &Editor, args: &Args, missing: &Missing) -> anyhow::Result<Verdict> {
+    let mut snapshot = editor.snapshot().await?;
+    let mut mandate = Mandate::for_missing(missing);
+    let has_acted = !args.standalone.is_empty() || mandate.names_nodes();
+    if !args.standalone.is_empty() {
         mandate = Mandate::for_standalone(&args.standalone, &snapshot);
         let nodes = &args.standalone;
         let storages = &args.share_storage;
         Box::pin(standalone::request(editor, &snapshot, nodes, storages, args.yes)).await?;
+    }
+    // A node that is declared away may stay off for long.
+    let awaited = missing.returning.iter().filter(|it| it.spec.absence.is_none() || is_dead(it));
+    let awaited: Vec<_> = awaited.map(live::node_name).collect();
+    if !awaited.is_empty() {
+        output::say(format!("Switch {} on. Ctrl-C ends the wait.", awaited.join(" and ")))?;
     }
     let mut session = Session {
         args,
         editor,
         follower: editor.follower(args.timeout),
         mandate,
+        awaited,
         approved: Vec::new(),
         shown: Vec::new(),
         has_acted,
@@ -286,7 +326,13 @@ impl Session<'_> {
         snapshot: &ClusterSnapshot,
         is_healthy: bool,
     ) -> anyhow::Result<Option<Verdict>> {
-        if self.follower.quiet_time() < patience {
+        let online = online_nodes(snapshot);
+        let awaited = self.awaited.iter().find(|node| !online.contains(&node.as_str()));
+        self.follower.wait_for(awaited.map(|node| format!("the return of {node}")));
+        if awaited.is_some() {
+            self.follower.mark_active();
+        }
+        if awaited.is_some() || self.follower.quiet_time() < patience {
             return Ok(None);
         }
         if is_healthy && !self.has_tried {
@@ -400,7 +446,9 @@ impl Session<'_> {
         output::say("")?;
         user::show_plan(&answer, Detail::Stages { has_diffs: false })?;
         if removes_dead_nodes(change) {
-            refuse!("this removes dead nodes without quorum; see `kubectl pvecm recover --help`");
+            refuse!(
+                "this removes dead nodes without quorum; run the command again, and say that they are gone"
+            );
         }
         self.ask(&format!("Approve {name}?"))?;
         self.approved.push(change.plan_identity());
@@ -430,6 +478,8 @@ impl Session<'_> {
             let cause = stalled.map(|stalled| stalled.message.as_str()).or(failure);
             let mut facts = verdict::trial_facts(cluster);
             facts.extend(cause.map(|cause| ("Blocked", cause.to_owned())));
+            let advice = cures::advice(&plan::of_cluster(snapshot)?.steps, &user::command());
+            facts.extend(advice.overriding.map(|command| ("Or", format!("`{command}`"))));
             text.facts(&facts);
             verdict::add_accepted(&mut text, cluster);
         }

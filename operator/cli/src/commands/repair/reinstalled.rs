@@ -1,13 +1,19 @@
 //! Prepares a reinstalled node over SSH: the agent, its saved files, and the enrolment. The operator
 //! then plans its return.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
 use anyhow::{Context as _, ensure};
 use pvecm_core::ids::NodeName;
+use pvecm_core::situation::guest_table::named_guests;
 use pvecm_crds::PveHost;
 
 use crate::commands::host::upgrade::log_in;
+use crate::commands::maintenance::guests::online_nodes;
 use crate::connection::Connection;
-use crate::dialogue::user;
+use crate::dialogue::editor::Editor;
+use crate::dialogue::{user, wait};
 use crate::exit::refuse;
 use crate::output::{self, interruption};
 use crate::provision::enrolment::{Settings, SettingsArgs};
@@ -16,7 +22,10 @@ use crate::provision::{
     Enroller, Failures, HostError, Inventory, Package, PackageArg, host_files, missing_rules,
     progress, remark,
 };
-use crate::source::live::{ClusterSnapshot, is_connected, management_address, node_name};
+use crate::source::live::{ClusterSnapshot, management_address, node_name};
+
+/// An agent reports a guest that has started within this time.
+const STARTED_WITHIN: Duration = Duration::from_secs(30);
 
 /// The flags for a reinstalled node.
 #[derive(Debug, clap::Args)]
@@ -31,92 +40,106 @@ pub struct Flags {
 }
 
 impl Flags {
-    /// Reads the files for a node that the flag names, so that a wrong one is refused before any request.
-    /// Other repairs need neither of them.
-    pub fn read_if_named(
-        &self,
-        connection: &Connection,
-    ) -> anyhow::Result<Option<(Package, Settings)>> {
-        self.reinstalled.as_ref().map(|_| self.read(connection)).transpose()
+    pub fn node(&self) -> Option<&str> {
+        self.reinstalled.as_deref()
     }
 
-    fn read(&self, connection: &Connection) -> anyhow::Result<(Package, Settings)> {
+    /// Reads the files, which only a reinstalled node needs.
+    pub fn read(&self, connection: &Connection) -> anyhow::Result<(Package, Settings)> {
         Ok((self.package.read()?, self.settings.resolve(connection)?))
     }
 }
 
-/// Prepares the nodes that the user calls reinstalled.
-pub async fn prepare(
-    flags: &Flags,
+/// The logins to the reinstalled machines. `files` is `None` without any.
+pub struct Setup {
+    sessions: Vec<Session>,
     files: Option<(Package, Settings)>,
-    is_agreed: bool,
-    snapshot: &ClusterSnapshot,
-    connection: &Connection,
-) -> anyhow::Result<()> {
-    let hosts = select(flags.reinstalled.as_deref(), is_agreed, snapshot)?;
-    if hosts.is_empty() {
-        return Ok(());
-    }
-    let (package, settings) = &files.map_or_else(|| flags.read(connection), Ok)?;
-    let inventory = &Inventory::read(connection).await?;
-    let enroller =
-        Enroller { inventory, settings, package, witness: false, renew: false, replaces: true };
-    enroller.check_settings().await?;
-    interruption::leaves("a network that is not confirmed rolls back; run the command again");
-    for host in hosts {
-        let node = node_name(host);
-        let mut session = open(host).await.with_context(|| format!("cannot set up {node}"))?;
-        // The files come first, because the host may need their network to reach the server.
-        if let Some(saved) = Box::pin(saved_files(snapshot, &node)).await {
-            host_files::offer(&mut session, package, &saved, is_agreed).await?;
-        } else {
-            remark(&node, "no other node has provided its saved files");
-            user::require_consent(is_agreed, &format!("Enrol {node} with its present network?"))?;
-        }
-        Box::pin(enrol(&enroller, session, is_agreed)).await?;
-    }
-    Ok(())
 }
 
-/// The hosts of the nodes in the nodelist that are online, or of those that are not.
-fn hosts(snapshot: &ClusterSnapshot, online: bool) -> Vec<&PveHost> {
-    let nodes = snapshot.cluster.status.iter().flat_map(|status| &status.nodes);
-    let nodes = nodes.filter(|node| node.node_id.is_some() && node.online == online);
-    nodes.filter_map(|node| snapshot.hosts.values().find(|it| node_name(it) == node.name)).collect()
+impl Setup {
+    /// Logs in, and checks that each machine is a new installation of its node. It changes nothing.
+    pub async fn log_in(
+        hosts: &[PveHost],
+        flags: &Flags,
+        connection: &Connection,
+    ) -> anyhow::Result<Self> {
+        let files = hosts.first().map(|_| flags.read(connection)).transpose()?;
+        let mut sessions = Vec::new();
+        for host in hosts {
+            let node = node_name(host);
+            sessions.push(open(host).await.with_context(|| format!("cannot set up {node}"))?);
+        }
+        Ok(Self { sessions, files })
+    }
+
+    /// A node counts as dead only while no agent reports under its name.
+    pub async fn stop_agents(&mut self) -> anyhow::Result<()> {
+        for session in self.sessions.iter_mut().filter(|session| session.facts.agent_runs) {
+            session.stop_agent().await?;
+        }
+        Ok(())
+    }
+
+    /// Restores the saved files, and enrols the machines.
+    pub async fn run(
+        self,
+        snapshot: &ClusterSnapshot,
+        is_agreed: bool,
+        connection: &Connection,
+    ) -> anyhow::Result<()> {
+        let Some((package, settings)) = &self.files else { return Ok(()) };
+        let inventory = &Inventory::read(connection).await?;
+        let enroller =
+            Enroller { inventory, settings, package, witness: false, renew: false, replaces: true };
+        enroller.check_settings().await?;
+        interruption::leaves("a network that is not confirmed rolls back; run the command again");
+        for mut session in self.sessions {
+            let node = session.facts.hostname.clone();
+            // The files come first, because the host may need their network to reach the server.
+            if let Some(saved) = Box::pin(saved_files(snapshot, &node)).await {
+                host_files::offer(&mut session, package, &saved, is_agreed).await?;
+            } else {
+                remark(&node, "no other node has provided its saved files");
+                user::require_consent(
+                    is_agreed,
+                    &format!("Enrol {node} with its present network?"),
+                )?;
+            }
+            Box::pin(enrol(&enroller, session, is_agreed)).await?;
+        }
+        Ok(())
+    }
 }
 
-/// An offline node is usually just off, so `--yes` alone logs in nowhere.
-fn select<'a>(
-    named: Option<&str>,
-    is_agreed: bool,
-    snapshot: &'a ClusterSnapshot,
-) -> anyhow::Result<Vec<&'a PveHost>> {
-    let mut offline = hosts(snapshot, false);
-    if let Some(node) = named {
-        offline.retain(|host| node_name(host) == node);
-        if offline.is_empty() {
-            refuse!("{node} is not an offline node of this cluster; check --reinstalled");
-        }
-        return Ok(offline);
+/// Names the guests with `onboot` that a node's boot could not start before its return, and offers to
+/// start them.
+pub async fn offer_start(editor: &Editor, node: &str, is_agreed: bool) -> anyhow::Result<()> {
+    let off = |snapshot: &ClusterSnapshot| -> BTreeSet<u32> {
+        let table = snapshot.guest_table();
+        let guests = table.guests_of(node).unwrap_or_default();
+        let off =
+            guests.iter().filter(|it| it.is_started_at_boot() && it.is_running() == Some(false));
+        off.map(|guest| guest.id).collect()
+    };
+    let snapshot = editor.snapshot().await?;
+    let guests = off(&snapshot);
+    let host = snapshot.hosts.values().find(|host| node_name(host) == node);
+    let Some(host) = host.filter(|_| !guests.is_empty()) else { return Ok(()) };
+    let ids = guests.iter().map(u32::to_string).collect::<Vec<_>>().join(",");
+    output::say(format!("{node} does not run {}, in spite of `onboot`.", named_guests(&guests)))?;
+    let question = format!("Are the storages of {node} back, so that it can start them now?");
+    if is_agreed || user::confirm(&question)? != Some(true) {
+        return output::say(format!(
+            "Once its storages are back, run `pvenode startall` on {node}."
+        ));
     }
-    let mut selected = Vec::new();
-    if is_agreed || hosts(snapshot, true).is_empty() {
-        return Ok(selected);
+    log_in(host).await?.start_guests(&ids).await?;
+    let are_on = |snapshot: &ClusterSnapshot| off(snapshot).is_empty();
+    let left = off(&wait::until("the guests", STARTED_WITHIN, || editor.snapshot(), are_on).await?);
+    if !left.is_empty() {
+        refuse!("{node} has not started {}; read its task log", named_guests(&left));
     }
-    for host in offline.into_iter().filter(|host| host.spec.absence.is_none()) {
-        let files = host.status.as_ref().and_then(|status| status.files.as_ref());
-        let has_cluster = files.is_some_and(|it| it.disk.is_some() || it.pmxcfs.is_some());
-        if is_connected(host) && has_cluster {
-            continue;
-        }
-        let node = node_name(host);
-        let question =
-            format!("{node} is offline. Was it reinstalled, and should it be set up over SSH?");
-        if user::confirm(&question)? == Some(true) {
-            selected.push(host);
-        }
-    }
-    Ok(selected)
+    output::say(format!("{node} runs {} again", named_guests(&guests)))
 }
 
 async fn open(host: &PveHost) -> anyhow::Result<Session> {
@@ -139,7 +162,8 @@ async fn open(host: &PveHost) -> anyhow::Result<Session> {
 /// Fetches a node's document from the first member that has it.
 async fn saved_files(snapshot: &ClusterSnapshot, node: &str) -> Option<Vec<u8>> {
     let node: NodeName = node.parse().ok()?;
-    for member in hosts(snapshot, true) {
+    let online = online_nodes(snapshot);
+    for member in snapshot.hosts.values().filter(|host| online.contains(&&*node_name(host))) {
         progress(node_name(member), format!("reading the saved files of {node}"));
         let read =
             async { Ok::<_, HostError>(log_in(member).await?.saved_host_files(&node).await?) };
@@ -161,52 +185,4 @@ async fn enrol(enroller: &Enroller<'_>, session: Session, is_agreed: bool) -> an
         user::require_consent(is_agreed, "Add this rule?")?;
     }
     enroller.run(checked).await
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::{from_value, json};
-
-    use super::*;
-    use crate::dialogue::user::tests::replying;
-    use crate::fake;
-
-    /// n1 is online. n2 is only cut off, n3 does not report, and n4 reports no corosync.conf.
-    fn snapshot() -> ClusterSnapshot {
-        let mut cluster = fake::cluster();
-        let mut nodes = Vec::new();
-        let mut hosts = Vec::new();
-        for id in 1..=4 {
-            let name = format!("n{id}");
-            nodes.push(json!({"name": name, "nodeId": id, "online": id == 1}));
-            let mut host: PveHost = from_value(json!({"metadata": {"name": name}, "spec": {},
-                "status": {"files": {}, "conditions": [{
-                    "type": "Connected", "status": if id == 3 { "False" } else { "True" },
-                    "reason": "Lease", "message": "", "lastTransitionTime": "1970-01-01T00:00:00Z",
-                }]},
-            }))
-            .unwrap();
-            let files = host.status.as_mut().unwrap().files.as_mut().unwrap();
-            files.disk = (id < 4).then(Default::default);
-            hosts.push((name.parse().unwrap(), host));
-        }
-        cluster["status"] = json!({"nodes": nodes});
-        let cluster = from_value(cluster).unwrap();
-        let hosts = hosts.into_iter().collect();
-        ClusterSnapshot { cluster, hosts, witness: None, changes: Vec::new() }
-    }
-
-    #[tokio::test]
-    async fn only_an_offline_node_that_the_user_names_or_confirms_is_set_up() {
-        let snapshot = snapshot();
-        let selected = async |named, is_agreed, replies| {
-            let (hosts, _) = replying(replies, async { select(named, is_agreed, &snapshot) }).await;
-            hosts.map(|hosts| hosts.into_iter().map(node_name).collect::<Vec<_>>().join(" "))
-        };
-        assert_eq!(selected(None, false, &["y"; 4][..]).await.unwrap(), "n3 n4");
-        assert_eq!(selected(None, false, &["n"]).await.unwrap(), "");
-        assert_eq!(selected(None, true, &["y"]).await.unwrap(), "");
-        assert_eq!(selected(Some("n3"), true, &[]).await.unwrap(), "n3");
-        assert!(selected(Some("n1"), true, &[]).await.is_err());
-    }
 }

@@ -8,8 +8,10 @@ use kube::{Api, ResourceExt as _};
 use pvecm_crds::cluster::DeletionPolicy;
 use pvecm_crds::{CLUSTER_FINALIZER, PveCluster};
 
-use crate::commands::spec::nodes::{host_of, keep_guests, note_unknown_storages, without};
+use crate::commands::host_spec;
+use crate::commands::members::{host_of, note_unknown_storages, without};
 use crate::dialogue::editor::Editor;
+use crate::dialogue::flags::HostNeed;
 use crate::dialogue::{user, wait};
 use crate::source::live::ClusterSnapshot;
 
@@ -47,7 +49,9 @@ pub async fn request(
         // A second run without the option goes on with the storages of the first.
         let stored = snapshot.hosts.values().find(|it| it.name_any() == *host);
         let kept = stored.filter(|_| has_begun && storages.is_empty());
-        keep_guests(editor, host, kept.map_or(storages, |it| &it.spec.shared_storages)).await?;
+        let need =
+            HostNeed::LiveAlone(kept.map_or(storages, |it| &it.spec.shared_storages).to_vec());
+        host_spec::set(editor, host, |host| need.write(host)).await?;
     }
     if are_all && is_deleted && spec.deletion_policy == DeletionPolicy::Dissolve {
         return Ok(());
@@ -71,7 +75,9 @@ pub async fn request(
 async fn delete(editor: &Editor) -> anyhow::Result<()> {
     let is_held =
         |cluster: &PveCluster| cluster.finalizers().iter().any(|it| it == CLUSTER_FINALIZER);
-    let cluster = wait::until(Duration::from_secs(30), || editor.cluster(), is_held).await?;
+    let cluster =
+        wait::until("pvecm-operator", Duration::from_secs(30), || editor.cluster(), is_held)
+            .await?;
     ensure!(is_held(&cluster), "pvecm-operator does not respond; run `kubectl pvecm check`");
     let Editor { client, namespace, name } = editor;
     let api: Api<PveCluster> = Api::namespaced(client.clone(), namespace);

@@ -7,8 +7,8 @@ use pvecm_core::health::{Code, Severity};
 use pvecm_crds::PveClusterSpec;
 use pvecm_crds::problem::{AcceptedProblem, Problem};
 
-use super::nodes::host_of;
 use crate::commands::cluster_arg::ClusterArg;
+use crate::commands::members::host_of;
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
 use crate::exit::Verdict;

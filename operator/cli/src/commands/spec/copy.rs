@@ -169,7 +169,9 @@ fn in_spec(known: &KnownCopy) -> OutsideCopy {
 /// The last settings, which the nodes keep while the spec has none.
 async fn kept_by_nodes(editor: &Editor) -> anyhow::Result<Option<KnownCopy>> {
     let is_settled = |snapshot: &ClusterSnapshot| CopyReports::of(snapshot).agreed().is_ok();
-    let snapshot = wait::until(REPORTED_WITHIN, || editor.snapshot(), is_settled).await?;
+    let snapshot =
+        wait::until("the agents' reports", REPORTED_WITHIN, || editor.snapshot(), is_settled)
+            .await?;
     let reports = CopyReports::of(&snapshot);
     let known =
         reports.agreed().context("cannot keep the key; to make a new one, add --new-key")?;
@@ -260,7 +262,8 @@ impl Written {
 async fn wait_for_copy(editor: &Editor, copy: &OutsideCopy) -> anyhow::Result<Written> {
     let has_tried =
         |snapshot: &ClusterSnapshot| CopyReports::of(snapshot).attempt_for(copy).is_some();
-    let snapshot = wait::until(FIRST_COPY_WITHIN, || editor.snapshot(), has_tried).await?;
+    let snapshot =
+        wait::until("the first copy", FIRST_COPY_WITHIN, || editor.snapshot(), has_tried).await?;
     let Some((node, attempt)) = CopyReports::of(&snapshot).attempt_for(copy) else {
         bail!("no node has tried to write a copy; run `kubectl pvecm check`");
     };
@@ -278,7 +281,9 @@ async fn wait_for_copy(editor: &Editor, copy: &OutsideCopy) -> anyhow::Result<Wr
         let is_final = |known: &KnownCopy| is_same(known) && !known.is_without_spec;
         CopyReports::of(snapshot).agreed().is_ok_and(|known| known.is_none_or(is_final))
     };
-    let snapshot = wait::until(REPORTED_WITHIN, || editor.snapshot(), is_confirmed).await?;
+    let snapshot =
+        wait::until("the agents' reports", REPORTED_WITHIN, || editor.snapshot(), is_confirmed)
+            .await?;
     let known = CopyReports::of(&snapshot).agreed()?;
     ensure!(
         known.is_none_or(is_same),

@@ -12,7 +12,8 @@ use pvecm_crds::spec::file::without_defaults;
 use pvecm_crds::{PveCluster, PveClusterSpec, PveHost, convert};
 
 use super::hosts::EnrolFlags;
-use super::{links, nodes};
+use super::links;
+use crate::commands::members;
 use crate::connection::Connection;
 use crate::dialogue::editor::{Editor, checked};
 use crate::dialogue::flags::ApplyFlags;
@@ -77,7 +78,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         if args.network.is_empty() { vec![shared_network(&hosts)?] } else { args.network.clone() };
     let links = (0..).zip(networks).map(|(number, network)| link(number, &network.to_string()));
     let mut spec =
-        PveClusterSpec::of_nodes(hosts.iter().map(nodes::entry).collect(), links.collect());
+        PveClusterSpec::of_nodes(hosts.iter().map(members::entry).collect(), links.collect());
     spec.require_approval();
     let file = &object(spec)?;
     let verdict =

@@ -15,7 +15,6 @@ use serde_json::{Value, json};
 
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::ApplyFlags;
-use crate::dialogue::user;
 use crate::exit::refuse;
 use crate::output::interruption;
 use crate::provision::enrolment::apply;
@@ -42,10 +41,9 @@ pub(super) async fn set_up(
     progress(&host, format!("{install}create a certificate for {cluster}, install no agent"));
     if flags.dry_run {
         refuse!(
-            "a plan needs that certificate; leave out --dry-run, and the command asks before each step"
+            "a plan needs that certificate; leave out --dry-run, and the command asks before it changes corosync"
         );
     }
-    user::require_consent(flags.is_agreed(), "Do this? corosync is not changed yet.")?;
     interruption::leaves("corosync is untouched; run the command again for the rest");
     if !session.facts.has_qnetd {
         progress(&host, "installing corosync-qnetd");

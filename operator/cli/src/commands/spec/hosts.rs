@@ -3,18 +3,17 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use kube::api::Patch;
 use kube::{Api, ResourceExt as _};
 use pvecm_core::ids::NodeName;
+use pvecm_crds::PveClusterSpec;
 use pvecm_crds::PveHost;
 use pvecm_crds::host::Role;
-use pvecm_crds::{PveClusterSpec, PveHostSpec};
-use serde_json::{Map, Value, json};
 
+use crate::commands::host_spec::{patch, read, set};
 use crate::connection::Connection;
-use crate::connection::field_owner::{own_patch, owner};
+use crate::connection::field_owner::owner;
 use crate::dialogue::editor::Editor;
-use crate::dialogue::flags::{ApplyFlags, HostFields, HostNeed};
+use crate::dialogue::flags::{ApplyFlags, EditFlags, HostFields, HostNeed};
 use crate::dialogue::{user, wait};
 use crate::exit::{Refusal, Verdict, refuse};
 use crate::output::{self, command_line};
@@ -166,7 +165,9 @@ impl Enrolment {
                     "a plan needs the host's agent; run `kubectl pvecm host enrol --ssh {host}{witness}`"
                 );
             }
-            user::require_consent(flags.is_agreed(), "Do this? corosync is not changed yet.")?;
+            if !missing_rules(&hosts).is_empty() {
+                user::require_consent(flags.is_agreed(), "Edit the firewall?")?;
+            }
         }
         let names = hosts.iter().map(|host| host.name.to_string()).collect();
         enroller.run(hosts).await.map(|()| names)
@@ -209,8 +210,9 @@ async fn reported(inventory: &Inventory, name: &str) -> anyhow::Result<PveHost> 
         has_facts || host.spec.role == Role::Witness
     };
     let read = || live::get(&api, name);
-    let host =
-        wait::until(Duration::from_secs(10), read, |host| host.as_ref().is_none_or(is_complete));
+    let host = wait::until("the agent's first report", Duration::from_secs(10), read, |host| {
+        host.as_ref().is_none_or(is_complete)
+    });
     host.await?.with_context(|| format!("the PveHost {name} was deleted"))
 }
 
@@ -244,6 +246,20 @@ pub async fn propose_with_fields(
     result
 }
 
+/// Connects. A command that edits a `PveHost` before the spec is refused at once if the spec is
+/// another tool's.
+pub async fn open_editor(
+    connection: &Connection,
+    flags: &EditFlags,
+    edits_host: bool,
+) -> anyhow::Result<Editor> {
+    let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
+    if edits_host && !flags.apply.dry_run {
+        editor.refuse_if_foreign(&flags.apply).await?;
+    }
+    Ok(editor)
+}
+
 /// Resets the fields that a finished join or separation has used, so that they apply to no later
 /// edit of the cluster's spec.
 pub async fn reset_options(editor: &Editor, name: &str) -> anyhow::Result<()> {
@@ -257,57 +273,10 @@ pub async fn reset_options(editor: &Editor, name: &str) -> anyhow::Result<()> {
     set(editor, name, reset).await.map(drop)
 }
 
-/// Reads a `PveHost` of the cluster's namespace.
-pub async fn read(editor: &Editor, name: &str) -> anyhow::Result<Option<PveHost>> {
-    live::get(&Api::namespaced(editor.client.clone(), &editor.namespace), name).await
-}
-
-/// Edits the spec of a `PveHost`, unless another tool manages one of the fields that change. Returns
-/// the patch that takes the edit back.
-pub async fn set(
-    editor: &Editor,
-    name: &str,
-    edit: impl FnOnce(&mut PveHost),
-) -> anyhow::Result<Fields> {
-    let host = read(editor, name).await?.with_context(|| format!("there is no PveHost {name}"))?;
-    let mut edited = host.clone();
-    edit(&mut edited);
-    let fields = merge_patch(&host.spec, &edited.spec)?;
-    for (key, value) in &fields {
-        if let Some(owner) = owner(&host, &["spec", key]) {
-            bail!(
-                "`spec.{key}` of {name} is managed by {owner}, which would revert it; set it to {value} there"
-            );
-        }
-    }
-    patch(editor, name, &fields).await?;
-    Ok(merge_patch(&edited.spec, &host.spec)?)
-}
-
-/// The fields of a merge patch. A null removes its field.
-pub type Fields = Map<String, Value>;
-
-fn merge_patch(from: &PveHostSpec, to: &PveHostSpec) -> serde_json::Result<Fields> {
-    let from: Fields = serde_json::from_value(json!(from))?;
-    let mut fields: Fields = serde_json::from_value(json!(to))?;
-    for key in from.keys() {
-        fields.entry(key).or_insert(Value::Null);
-    }
-    fields.retain(|key, value| from.get(key) != Some(value));
-    Ok(fields)
-}
-
-async fn patch(editor: &Editor, name: &str, fields: &Fields) -> anyhow::Result<()> {
-    if fields.is_empty() {
-        return Ok(());
-    }
-    let api: Api<PveHost> = Api::namespaced(editor.client.clone(), &editor.namespace);
-    let patched = api.patch(name, &own_patch(), &Patch::Merge(json!({"spec": fields}))).await;
-    patched.with_context(|| format!("cannot edit the PveHost {name}")).map(drop)
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
     use crate::fake;
 

@@ -12,6 +12,7 @@ pub mod manual_edit;
 pub mod nodes;
 mod qdevice;
 mod rebuild;
+mod removal;
 mod settings;
 #[cfg(test)]
 mod tests;

@@ -4,26 +4,25 @@ use std::net::IpAddr;
 
 use anyhow::{Context as _, ensure};
 use ipnet::IpNet;
-use jiff::Timestamp;
 use kube::ResourceExt as _;
 use pvecm_core::ids::NodeName;
 use pvecm_crds::PveHost;
-use pvecm_crds::cluster::{HostNetwork, LinkAddress, Node, PveClusterSpec};
-use pvecm_crds::host::{AbsenceKind, Role};
+use pvecm_crds::cluster::{HostNetwork, Node, PveClusterSpec};
+use pvecm_crds::host::Role;
 use pvecm_crds::reference::HostRef;
 
 use super::addresses::{UseFlags, move_node};
 use super::hosts::{self, EnrolFlags, Hindrance};
-use crate::commands::host::absence::{self, Statement};
+use super::removal;
+use crate::commands::host::absence;
+use crate::commands::members::{host_of, with};
 use crate::connection::Connection;
-use crate::dialogue::earlier::Earlier;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::{EditFlags, HostFields, HostNeed};
-use crate::dialogue::user;
 use crate::exit::{Refusal, Verdict};
 use crate::output;
 use crate::provision::ssh::{Destination, Facts};
-use crate::source::live::{self, ClusterSnapshot, is_connected, node_name};
+use crate::source::live::ClusterSnapshot;
 
 /// The `node` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -35,6 +34,9 @@ pub enum Command {
         /// Keep its guests, their firewall rules and its local storages.
         #[arg(long)]
         with_guests: bool,
+        /// Join in spite of this conflict, such as alias/web. `merge-check` names them.
+        #[arg(long, value_name = "NAME", requires = "with_guests")]
+        accept_loss: Vec<String>,
         /// Give the host this name before it joins, for example because a member has its present one.
         #[arg(long, value_name = "NAME")]
         name: Option<NodeName>,
@@ -44,22 +46,9 @@ pub enum Command {
         flags: EditFlags,
     },
     /// Remove a node from the cluster. It becomes an empty host, unless you pass --standalone.
-    Remove {
-        /// The node.
-        node: String,
-        /// It is permanently off. Say how you know: --dead="disk died".
-        #[arg(long, value_name = "REASON", num_args = 0..=1, require_equals = true)]
-        #[arg(default_missing_value = "confirmed by the administrator", conflicts_with_all = ["standalone", "dry_run"])]
-        dead: Option<String>,
-        /// The node keeps its own guests and a copy of the cluster's users and passwords, and runs alone.
-        #[arg(long)]
-        standalone: bool,
-        /// Keep sharing this storage, although guests with equal IDs can destroy each other's data there.
-        #[arg(long, value_name = "STORAGE", requires = "standalone")]
-        share_storage: Vec<String>,
-        #[command(flatten)]
-        flags: EditFlags,
-    },
+    ///
+    /// Its guests migrate first, and it is taken out of rules, storages and jobs.
+    Remove(removal::Args),
     /// Rename a node. Its guests keep running.
     Rename {
         /// The node.
@@ -89,18 +78,10 @@ pub enum Command {
 
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
-        // The last argument says whether the command edits a `PveHost` before the spec.
-        let open = async |flags: &EditFlags, edits_host| {
-            let editor = Editor::open(connection, flags.cluster_name.as_deref()).await?;
-            if edits_host && !flags.apply.dry_run {
-                editor.refuse_if_foreign(&flags.apply).await?;
-            }
-            anyhow::Ok(editor)
-        };
         match &self {
-            Self::Add { host, with_guests, name, enrol, flags } => {
+            Self::Add { host, with_guests, accept_loss, name, enrol, flags } => {
                 let enrolment = enrol.read(connection)?.named(name.as_ref());
-                let editor = open(flags, *with_guests).await?;
+                let editor = hosts::open_editor(connection, flags, *with_guests).await?;
                 let spec = editor.snapshot().await?.cluster.spec;
                 let with_guests = *with_guests;
                 let allows_edits = enrolment.allows_edits();
@@ -111,13 +92,10 @@ impl Command {
                 });
                 let given = std::slice::from_ref(host);
                 let hosts = enrolment.hosts(given, Role::Member, &flags.apply, connection).await?;
-                Box::pin(add(&editor, &hosts[0], name.as_ref(), with_guests, flags)).await
+                let losses = with_guests.then_some(accept_loss.as_slice());
+                Box::pin(add(&editor, &hosts[0], name.as_ref(), losses, flags)).await
             }
-            Self::Remove { node, dead, standalone, share_storage, flags } => {
-                let editor = open(flags, dead.is_some() || *standalone).await?;
-                let storages = standalone.then_some(share_storage.as_slice());
-                Box::pin(remove(&editor, node, storages, dead.as_deref(), flags)).await
-            }
+            Self::Remove(args) => Box::pin(removal::run(args, connection)).await,
             Self::Rename { node, name, uses, flags } => {
                 Editor::edit(connection, flags, |spec, _| {
                     uses.write(spec);
@@ -136,21 +114,26 @@ impl Command {
     }
 }
 
+/// `losses` has the conflicts that a host accepts which keeps its guests.
 async fn add(
     editor: &Editor,
     host: &PveHost,
     name: Option<&NodeName>,
-    with_guests: bool,
+    losses: Option<&[String]>,
     flags: &EditFlags,
 ) -> anyhow::Result<Verdict> {
     let edit = |spec: &mut PveClusterSpec, _: &ClusterSnapshot| with(spec, host, name);
     let is_listed =
         editor.cluster().await?.spec.nodes.iter().any(|it| it.host() == host.name_any());
+    // The machine replaces a dead node of its name, or is that node's old one.
+    if !is_listed && absence::is_dead(host) && !flags.apply.dry_run {
+        absence::withdraw(editor, host).await?;
+    }
     // The join of a listed host may be under way, and needs the option with which it has begun.
-    let result = if is_listed && !with_guests {
+    let result = if is_listed && losses.is_none() {
         editor.propose(&flags.apply, edit).await
     } else {
-        let need = if with_guests { HostNeed::ImportGuests } else { HostNeed::NoGuests };
+        let need = losses.map_or(HostNeed::NoGuests, |it| HostNeed::ImportGuests(it.to_vec()));
         let needed = HostFields { host: host.name_any(), need };
         Box::pin(hosts::propose_with_fields(editor, needed, &flags.apply, edit)).await
     };
@@ -269,173 +252,4 @@ pub(super) fn rename(spec: &mut PveClusterSpec, node: &str, name: &NodeName) -> 
     entry.host_ref = Some(HostRef { name: entry.host() });
     entry.previous_name = Some(std::mem::replace(&mut entry.name, name.to_string()));
     Ok(())
-}
-
-/// `standalone` has the storages that a node which keeps its guests may share.
-async fn remove(
-    editor: &Editor,
-    node: &str,
-    standalone: Option<&[String]>,
-    dead: Option<&str>,
-    flags: &EditFlags,
-) -> anyhow::Result<Verdict> {
-    let verdict = if Earlier::is_repeated(&editor.cluster().await?) {
-        editor.propose(&flags.apply, |_, _| Ok(())).await?
-    } else {
-        Box::pin(propose_removal(editor, node, standalone, dead, flags)).await?
-    };
-    if standalone.is_some() && verdict == Verdict::Fine && !flags.apply.dry_run {
-        end_separation(editor, node).await?;
-    }
-    Ok(verdict)
-}
-
-async fn propose_removal(
-    editor: &Editor,
-    node: &str,
-    standalone: Option<&[String]>,
-    dead: Option<&str>,
-    flags: &EditFlags,
-) -> anyhow::Result<Verdict> {
-    let host = leaving_host(editor, node).await?;
-    let snapshot = editor.snapshot().await?;
-    let is_off = |host: &PveHost| {
-        !is_connected(host)
-            && host.spec.absence.as_ref().is_none_or(|it| it.kind != AbsenceKind::Dead)
-    };
-    let is_member = snapshot.cluster.reported().is_some_and(|status| {
-        status.nodes.iter().any(|it| it.name == node && it.node_id.is_some() && !it.online)
-    });
-    if dead.is_none()
-        && standalone.is_none()
-        && is_member
-        && snapshot.hosts.values().any(|it| it.name_any() == host && is_off(it))
-    {
-        let why = format!(
-            "{node} is off, and must run for its removal. If it is permanently off, say so"
-        );
-        return Err(hosts::refusal(&[(why, Some("--dead"))]).into());
-    }
-    if let Some(because) = dead {
-        let question =
-            format!("Is {host} powered off, and will it never start again with its old disk?");
-        user::require_consent(flags.apply.is_agreed(), &question)?;
-        let dead = Statement { kind: AbsenceKind::Dead, because: because.to_owned(), holds: None };
-        absence::set(&editor.client, &editor.namespace, &host, Some(dead), Timestamp::now())
-            .await?;
-    }
-    let edit = |spec: &mut PveClusterSpec, _: &ClusterSnapshot| {
-        without(spec, node);
-        Ok(())
-    };
-    note_unknown_storages(&snapshot, standalone.unwrap_or_default());
-    let need = standalone.map_or(HostNeed::PutAway, |it| HostNeed::LiveAlone(it.to_vec()));
-    Box::pin(hosts::propose_with_fields(editor, HostFields { host, need }, &flags.apply, edit))
-        .await
-}
-
-/// A host that its cluster still claims has not finished its separation, which needs the options.
-async fn end_separation(editor: &Editor, node: &str) -> anyhow::Result<()> {
-    let name = live::host_name(&editor.client, &editor.namespace, node).await?;
-    let status = hosts::read(editor, &name).await?.and_then(|host| host.status);
-    if status.is_some_and(|status| status.cluster.is_none()) {
-        hosts::reset_options(editor, &name).await?;
-    }
-    Ok(())
-}
-
-async fn leaving_host(editor: &Editor, node: &str) -> anyhow::Result<String> {
-    let spec = editor.snapshot().await?.cluster.spec;
-    let host = host_of(&spec, node)?;
-    let next = format!("kubectl pvecm repair --standalone {node}");
-    ensure!(spec.nodes.len() > 1, "{node} is the last node; run `{next}`");
-    Ok(host)
-}
-
-/// The `PveHost` of a node of the spec.
-pub fn host_of(spec: &PveClusterSpec, node: &str) -> anyhow::Result<String> {
-    let found = spec.nodes.iter().find(|it| it.name == node).map(Node::host);
-    found.with_context(|| {
-        let names: Vec<_> = spec.nodes.iter().map(|it| it.name.as_str()).collect();
-        format!("the cluster has no node {node}; its nodes are {}", names.join(", "))
-    })
-}
-
-/// Names each storage of `--share-storage` that may be misspelled. It is no error, because a name
-/// that matches no storage allows nothing.
-pub fn note_unknown_storages(snapshot: &ClusterSnapshot, storages: &[String]) {
-    let reports = || snapshot.hosts.values().filter_map(|host| host.status.as_ref());
-    for storage in storages {
-        if !reports().any(|report| report.shared_storages.contains(storage)) {
-            output::note(format!(
-                "no node reports a shared storage {storage}; check its ID with `pvesm status`"
-            ));
-        }
-    }
-}
-
-/// Makes a host keep its guests when it leaves its cluster.
-pub async fn keep_guests(editor: &Editor, host: &str, storages: &[String]) -> anyhow::Result<()> {
-    let need = HostNeed::LiveAlone(storages.to_vec());
-    hosts::set(editor, host, |host| need.write(host)).await.map(drop)
-}
-
-/// A host's entry in `spec.nodes`.
-pub(super) fn entry(host: &PveHost) -> Node {
-    let mut node = Node::named(node_name(host));
-    if node.host() != host.name_any() {
-        node.host_ref = Some(HostRef { name: host.name_any() });
-    }
-    node
-}
-
-/// Adds a host to the nodes. On a link without a network, it gets its address beside the first node's.
-pub(super) fn with(
-    spec: &mut PveClusterSpec,
-    host: &PveHost,
-    name: Option<&NodeName>,
-) -> anyhow::Result<()> {
-    let mut entry = entry(host);
-    if spec.nodes.iter().any(|node| node.host() == host.name_any()) {
-        output::note(format!("the cluster lists {} already, so no node is added", entry.name));
-        return Ok(());
-    }
-    if let Some(name) = name.filter(|name| entry.name != name.as_str()) {
-        entry.host_ref = Some(HostRef { name: host.name_any() });
-        entry.previous_name = Some(std::mem::replace(&mut entry.name, name.to_string()));
-    }
-    let name = &entry.name;
-    ensure!(
-        spec.nodes.iter().all(|node| node.name != *name),
-        "the cluster already has a node {name}; choose another name with --name"
-    );
-    let own = host.status.iter().flat_map(|status| &status.addresses);
-    let own: Vec<IpNet> = own.filter_map(|it| it.cidr.parse().ok()).collect();
-    let has_network = |link| spec.links.iter().any(|it| it.number == link && it.network.is_some());
-    for stated in spec
-        .nodes
-        .iter()
-        .take(1)
-        .flat_map(|node| &node.addresses)
-        .filter(|it| !has_network(it.link))
-    {
-        let link = stated.link;
-        let peer = stated.address.parse::<IpAddr>().ok();
-        let beside: Vec<_> =
-            own.iter().filter(|net| peer.is_some_and(|peer| net.contains(&peer))).collect();
-        let [address] = beside.as_slice() else {
-            anyhow::bail!(
-                "the address of {} on link {link} is not clear; add the node with `kubectl pvecm edit`",
-                host.name_any()
-            );
-        };
-        entry.addresses.push(LinkAddress { link, address: address.addr().to_string() });
-    }
-    spec.nodes.push(entry);
-    Ok(())
-}
-
-/// Takes a node out of the spec.
-pub fn without(spec: &mut PveClusterSpec, node: &str) {
-    spec.nodes.retain(|it| it.name != node);
 }

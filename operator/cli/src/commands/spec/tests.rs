@@ -93,12 +93,12 @@ fn a_new_node_gets_its_address_beside_the_others() {
     };
     let mut spec = typed(by_addresses());
     assert!(
-        nodes::with(&mut spec, &host("10.9.0.2/24"), None)
+        crate::commands::members::with(&mut spec, &host("10.9.0.2/24"), None)
             .unwrap_err()
             .to_string()
             .contains("on link 0 is not clear")
     );
-    nodes::with(&mut spec, &host("10.0.0.2/24"), None).unwrap();
+    crate::commands::members::with(&mut spec, &host("10.0.0.2/24"), None).unwrap();
     assert_eq!(
         json!(spec.nodes[1]),
         json!({"name": "N2", "addresses": [{"link": 0, "address": "10.0.0.2"}]})

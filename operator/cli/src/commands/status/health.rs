@@ -130,6 +130,7 @@ impl Health {
             return Self::of_ready(status);
         }
         let is_stalled = condition(status, kind::STALLED).is_some_and(|one| one.status == "True");
+        let has_quorum = condition(status, kind::QUORATE).is_some_and(|one| one.status == "True");
         let warning = |verdict: String| Self::new(Level::Warning, verdict);
         let offline = offline_members(status).join(", ");
         match ready.reason.as_str() {
@@ -137,6 +138,9 @@ impl Health {
             // This reason also covers a cluster that has quorum but lacks a node.
             code if code == Cause::NotQuorate.reason() && !offline.is_empty() => {
                 warning(format!("Degraded ({offline} offline)"))
+            }
+            code if code == Cause::NotQuorate.reason() && has_quorum => {
+                warning("Stalled until the nodes agree on their membership".to_owned())
             }
             code if is_stalled => warning(format!("Stalled ({code})")),
             reason::WAITING_FOR_APPROVAL => warning("Waiting for approval".to_owned()),

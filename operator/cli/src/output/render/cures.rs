@@ -23,8 +23,8 @@ enum ShortForm {
 }
 
 const ALL: &[&str] = &[""];
-/// These flags would hide a typo or break a user of an address, so they are never the first advice.
-const OVERRIDES: [&str; 2] = ["--interface", "--accept-use"];
+/// These flags would hide a typo, break a user of an address or accept a loss, so they are never the first advice.
+const OVERRIDES: [&str; 3] = ["--interface", "--accept-use", "--accept-loss"];
 const TAKE_AWAY: &[&str] = &["network move", "node address", "node rename"];
 
 /// `None` for an edit that only the spec has.
@@ -56,6 +56,8 @@ fn short_form(cure: &Cure) -> Option<ShortForm> {
         ("acceptedUses", "") => ShortForm::Flags(TAKE_AWAY, each("--accept-use")),
         ("rollout.highAvailability", "") => ShortForm::Flags(ALL, "--disarm-ha".to_owned()),
         ("importGuests", "") => ShortForm::Flags(&["node add"], "--with-guests".to_owned()),
+        ("acceptedLosses", "") => ShortForm::Flags(&["node add", "repair"], each("--accept-loss")),
+        ("paused", "") => ShortForm::Command(format!("resume --node {}", field.host.as_ref()?)),
         ("sharedStorages", "") => ShortForm::Flags(&["node remove"], each("--share-storage")),
         ("quorum.device.address", "") => {
             ShortForm::Flags(&["qdevice add"], "--address IP".to_owned())
@@ -124,6 +126,7 @@ mod tests {
             ("management.gateway", "network move 10.6.0.0/24"),
             ("acceptedUses", "node rename n3 b1"),
             ("importGuests", "node add n4"),
+            ("acceptedLosses", "node add n4 --with-guests"),
             ("sharedStorages", "node remove n4 --standalone"),
             ("quorum.device.address", "qdevice add w1"),
             ("nodes[n1].managementAddress", "undo"),
@@ -140,7 +143,7 @@ mod tests {
             let Advice { cause, corrected, overriding } =
                 advice(&[Step::new("why; ", cure.into())], &format!("kubectl pvecm {typed}"));
             assert!(!cause.contains("spec."), "{cause}");
-            let is_override = ["networks", "acceptedUses"].contains(&path);
+            let is_override = ["networks", "acceptedUses", "acceptedLosses"].contains(&path);
             assert_eq!(
                 (overriding.is_some(), is_override && corrected.is_some()),
                 (is_override, false)

@@ -217,16 +217,14 @@ async fn existing_host(client: &Client, request: &Request) -> anyhow::Result<Opt
         if host.metadata.deletion_timestamp.is_some() && !request.renew {
             bail!(
                 "PveHost {name} is being deleted; pass `--renew` if its removal from the cluster \
-                 needs the agent, or else first run `kubectl wait --for=delete pvehost/{name} \
-                 --namespace {} --timeout=2m`",
+                 needs the agent, or else first run `kubectl pvecm host remove {name} -n {}`",
                 request.settings.namespace
             );
         }
         if request.witness && host.spec.role != HostRole::Witness {
             bail!(
                 "{name} exists already, and its role is Member; to make it a witness, first run \
-                 `kubectl patch pvehost {name} --namespace {} --type merge --patch \
-                 '{{\"spec\":{{\"role\":\"Witness\"}}}}'`",
+                 `kubectl pvecm host remove {name} -n {}`",
                 request.settings.namespace
             );
         }

@@ -256,7 +256,10 @@ qnetd_certificates() {
         quietly corosync-qnetd-certutil -i -G
         quietly chgrp -R coroqnetd "$store"
     fi
-    quietly systemctl enable --now corosync-qnetd
+    # A container runs the daemon without systemd.
+    if [ -d /run/systemd/system ] || ! corosync-qnetd-tool -s >/dev/null 2>&1; then
+        quietly systemctl enable --now corosync-qnetd
+    fi
     directory=$(mktemp -d -t pvecm-qdevice.XXXXXX)
     head --bytes=64 /dev/urandom >"$directory/noise"
     quietly certutil -N -d "$directory" --empty-password
@@ -267,6 +270,12 @@ qnetd_certificates() {
     quietly pk12util -d "$directory" -n 'Cluster Cert' -W '' -o "$directory/bundle"
     reply authority "$(encoded "$store/qnetd-cacert.crt")"
     reply bundle "$(encoded "$directory/bundle")"
+}
+
+# Passes the words in $2 to the agent, which takes over guests of the node $1.
+take_over() {
+    output=$(printf '%s\n' "$2" | xargs pvecm-agent take-over "$1" 2>&1) || fail "$output"
+    reply said "$(printf '%s' "$output" | base64 --wrap=0)"
 }
 
 serve() {
@@ -290,6 +299,9 @@ serve() {
         qnetd-retire) qnetd_retire ;;
         qnetd-clients) qnetd_clients "$first" ;;
         qnetd-certificates) qnetd_certificates "$first" ;;
+        take-over) take_over "$first" "$second" ;;
+        start-guests) quietly pvenode startall --force 1 --vms "$first" ;;
+        stop-agent) quietly systemctl stop pvecm-agent ;;
         allow-host-edits) output=$(pvecm-agent host-edits allow 2>&1) || fail "$output" ;;
         *) fail 'unknown request' ;;
         esac

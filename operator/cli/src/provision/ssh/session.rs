@@ -91,6 +91,7 @@ impl Session {
         let mut session = Self::spawn(destination, options, trust).map_err(SshError::Spawn)?;
         let reply = session.exchange("inspect the host", &[SCRIPT.as_bytes()]).await?;
         session.is_logging_in.store(false, Ordering::Relaxed);
+        output::end_silence();
         if reply.get("uid").as_deref() != Some("0") {
             return Err(SshError::NotRoot(destination.clone()));
         }
@@ -238,6 +239,31 @@ impl Session {
         self.request("remove pvecm-agent", "purge-agent", &[]).await.map(drop)
     }
 
+    /// Runs `pvecm-agent take-over` with these words, and returns what it has printed.
+    pub async fn take_over(
+        &mut self,
+        node: &NodeName,
+        words: &[String],
+    ) -> Result<String, SshError> {
+        let request = format!("take-over {node} {}", words.join(" "));
+        Ok(self
+            .request("take over the guests", &request, &[])
+            .await?
+            .file("said")
+            .unwrap_or_default())
+    }
+
+    /// Starts these guests in their order. Their IDs are separated by commas.
+    pub async fn start_guests(&mut self, ids: &str) -> Result<(), SshError> {
+        self.request("start the guests", &format!("start-guests {ids}"), &[]).await.map(drop)
+    }
+
+    /// Stops the agent, until the next enrolment starts it.
+    pub async fn stop_agent(&mut self) -> Result<(), SshError> {
+        self.facts.agent_runs = false;
+        self.request("stop the agent", "stop-agent", &[]).await.map(drop)
+    }
+
     /// Lets changes edit the host's addresses and name.
     pub async fn allow_host_edits(&mut self) -> Result<(), SshError> {
         self.request("allow host edits", "allow-host-edits", &[]).await.map(drop)
@@ -313,7 +339,9 @@ impl Session {
         parts: &[&[u8]],
     ) -> Result<Reply, SshError> {
         let limit = Duration::from_secs(REQUEST_MINUTES * 60);
-        let reply = timeout(limit, self.exchange(action, parts)).await;
+        let awaited = format!("{}, to {action}", self.destination);
+        let reply =
+            output::waiting_for(awaited, timeout(limit, self.exchange(action, parts))).await;
         reply.unwrap_or(Err(SshError::Timeout { action, minutes: REQUEST_MINUTES }))
     }
 

@@ -66,7 +66,11 @@ impl Buttons<'_> {
 
     /// The next step, with a button for each command that has one.
     pub fn next_step(self, problem: &Problem) -> Markup {
-        if !self.are_shown() {
+        // The repair of a missing node logs in to nodes, which the page cannot do.
+        let needs_terminal =
+            [Code::NodeOffline, Code::NodeNotConnected, Code::NodeAway, Code::LeftoverDirectory];
+        let repairs = problem.next_steps().iter().any(|step| step.means.is_command("repair"));
+        if !self.are_shown() || repairs && needs_terminal.contains(&Code::named(&problem.code)) {
             return self.sentence(&problem.next);
         }
         let steps = problem.next_steps();

@@ -9,6 +9,8 @@ use crate::situation::host_health::PathTest;
 use crate::situation::observed::HostView;
 use crate::situation::problem::{Problem, Subject, listed};
 
+const ASKS: &str = "which asks what has happened to it";
+
 pub(super) fn check(cluster: &Cluster<'_>) -> Vec<Problem> {
     let mut found = Vec::new();
     for member in cluster.members.iter().filter(|member| !cluster.is_explained(**member)) {
@@ -45,6 +47,9 @@ fn not_running(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Op
             "Its vote is missing. It was reinstalled or made standalone, or its join was \
              interrupted."
                 .clone_into(&mut problem.evidence);
+            if let Some(repair) = cluster.repair() {
+                problem.set_steps(vec![Step::new("run ", repair)]);
+            }
         }
         return Some(problem);
     }
@@ -101,7 +106,16 @@ fn without_agent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
             format!("The agent on {name} does not report"),
         )
         .because(format!("{state}. Its health is unknown, and changes wait."))
-        .then_run("systemctl restart pvecm-agent; pvecm-agent doctor"),
+        .then_use(
+            format!("run {STEP}. If its package is gone, run {STEP}"),
+            [
+                Means::Shell {
+                    command: "systemctl restart pvecm-agent; pvecm-agent doctor".to_owned(),
+                    nodes: vec![name.to_owned()],
+                },
+                cluster.plugin(&format!("host enrol --ssh {name}")),
+            ],
+        ),
         Some(_) => return None,
     };
     cluster.scope.has_all_reports.then(|| problem.tentative(true))
@@ -116,16 +130,13 @@ fn absent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
         return without_agent(cluster, member);
     }
     if let Some(absence) = member.host.and_then(|(_, view)| view.absence.as_ref()) {
-        let (state, next) = if absence.is_dead {
-            (
-                "is declared dead",
-                "approve its removal if that waits, and remove it from `spec.nodes`",
-            )
-        } else {
-            ("is away", "switch it on when the work on it is done")
-        };
+        let state = if absence.is_dead { "is declared dead" } else { "is away" };
         let evidence = format!("The administrator's reason is: {}.", absence.because);
-        return Some(problem(member, Code::NodeAway, state).because(evidence).then(next));
+        let away = problem(member, Code::NodeAway, state).because(evidence);
+        return Some(match cluster.repair().filter(|_| absence.is_dead) {
+            Some(repair) => away.then_use(format!("run {STEP}, {ASKS}"), [repair]),
+            None => away.then("switch it on when the work on it is done"),
+        });
     }
     if cluster
         .running()
@@ -141,29 +152,29 @@ fn absent(cluster: &Cluster<'_>, member: Member<'_>) -> Option<Problem> {
         );
         let problem =
             problem(member, Code::NodeNotConnected, "is not in the cluster").because(evidence);
+        let doctor = format!("run `pvecm-agent doctor` on {name}");
+        let problem = match cluster.repair() {
+            Some(repair) => problem.then_use(
+                format!("if it was reinstalled, run {STEP}. Otherwise {doctor}"),
+                [repair],
+            ),
+            None => problem.then(doctor),
+        };
         // A node that boots, or whose corosync hangs, reports its own cause a little later.
-        return Some(problem.then(format!("run `pvecm-agent doctor` on {name}")).tentative(true));
+        return Some(problem.tentative(true));
     }
     let evidence =
         if tests.is_empty() { "corosync reaches it on no link" } else { "It answers on no link" };
     let mut offline = problem(member, Code::NodeOffline, "is offline")
         .because(format!("{evidence}{agent}."))
         .then("switch it on");
-    if cluster.main_partition().is_none_or(|main| main.quorate) {
-        offline.add_steps(vec![give_up(cluster, member)]);
+    if let Some(repair) = cluster.repair() {
+        offline.add_steps(Step::fill(&format!(", or run {STEP}, {ASKS}"), [repair]));
+    } else if cluster.main_partition().is_none_or(|main| main.quorate) {
+        let give_up = format!(". If it is gone permanently: `pvecm delnode {name}`");
+        offline.add_steps(vec![Step::new(give_up, Means::Manual)]);
     }
     Some(offline.tentative(tests.is_empty()))
-}
-
-/// The step that removes a node that has failed permanently, in a cluster that has quorum.
-fn give_up(cluster: &Cluster<'_>, member: Member<'_>) -> Step {
-    let if_gone = ". If it is gone permanently: ";
-    if cluster.scope.cluster.is_some() {
-        let declare = format!("host dead {} --because \"...\"", member.host_name());
-        Step::new(if_gone, cluster.plugin(&declare))
-    } else {
-        Step::new(format!("{if_gone}`pvecm delnode {}`", member.name()), Means::Manual)
-    }
 }
 
 /// A node that knows only itself and reaches no other cannot tell whether they are all off.

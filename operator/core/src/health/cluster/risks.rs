@@ -8,6 +8,7 @@ use crate::conf::stall::{ADVISED_STALL_MILLIS, URGENT_STALL_MILLIS};
 use crate::conf::{Config, Node};
 use crate::health::other_traffic::{self, Load};
 use crate::ids::LinkNumber;
+use crate::ids::NodeName;
 use crate::pve::history::guest::advice;
 use crate::reason::STEP;
 use crate::reason::code::{Code, Severity};
@@ -189,8 +190,15 @@ fn leftover_directories(cluster: &Cluster<'_>) -> Vec<Problem> {
     let quorate = cluster.running().filter(|(_, view)| view.quorate);
     let leftover = quorate.flat_map(|(_, view)| &view.node_directories.leftover);
     let leftover = leftover.filter(|(node, _)| !is_directory_in_use(cluster, node));
+    // HA needs a file of a removed node for an hour, and the boot check needs the keys of a dead one.
+    let removals = |node: &NodeName| {
+        let node = node.clone();
+        cluster.observed.tombstones().filter(move |gone| gone.name == node)
+    };
+    let leftover =
+        leftover.filter(|(node, guests)| **guests > 0 || removals(node).next().is_none());
     let knows_all_names = cluster.members.iter().all(|member| member.host.is_some());
-    let problem = |(node, guests): (&crate::ids::NodeName, &usize)| {
+    let problem = |(node, guests): (&NodeName, &usize)| {
         let path = format!("/etc/pve/nodes/{node}");
         let remove = format!("run `cp -r {path} /root/ && rm -r {path}` on a member");
         let problem = Problem::new(
@@ -213,6 +221,11 @@ fn leftover_directories(cluster: &Cluster<'_>) -> Vec<Problem> {
              start twice in a member's directory."
         ));
         let mut views = cluster.observed.hosts.values().filter(|it| it.hostname == node.as_str());
+        if let Some(repair) =
+            cluster.repair().filter(|_| removals(node).any(|gone| gone.departure().is_dead()))
+        {
+            return problem.then_use(format!("run {STEP}, which offers to recover them"), [repair]);
+        }
         if views.clone().any(|view| view.connected) {
             let command = cluster.plugin(&format!("node remove {node} --standalone"));
             return problem.then_use(format!("run {STEP}, which leaves it its guests"), [command]);

@@ -73,11 +73,6 @@ impl<'a> Member<'a> {
         self.node.name.as_str()
     }
 
-    /// The name of its PveHost, or the one that enrolment would give it.
-    pub fn host_name(&self) -> String {
-        self.host.map_or(self.name().to_lowercase(), |(host, _)| host.to_string())
-    }
-
     /// The current report of a node that is in some membership.
     pub fn running(&self) -> Option<&'a HostView> {
         self.view.filter(|view| !view.members.is_empty())
@@ -231,6 +226,11 @@ impl<'a> Cluster<'a> {
     pub fn main_partition(&self) -> Option<&'a HostView> {
         let rank = |view: &&HostView| (!view.quorate, std::cmp::Reverse(view.members.len()));
         self.running().map(|(_, view)| view).min_by_key(rank)
+    }
+
+    /// The command for a missing node. `None` if no PveCluster is known to manage the hosts.
+    pub fn repair(&self) -> Option<Means> {
+        Some(self.plugin(&format!("repair {}", self.scope.cluster.as_ref()?)))
     }
 
     /// A command of the plugin, with the namespace if it is known.

@@ -30,17 +30,13 @@ pub(super) fn advise_without_quorum(cluster: &Cluster<'_>, found: &mut [Problem]
         let force = Means::Shell { command: force.clone(), nodes: vec![node.name().to_owned()] };
         first.add_steps(Step::fill(&template, [force]));
     }
-    let gone = if missing.len() > 1 { format!("{names} are all") } else { "it is".to_owned() };
-    let if_gone = format!(". If {gone} gone permanently: ");
-    let give_up = match &cluster.scope.cluster {
-        Some(name) => Step::new(if_gone, recover(cluster, name)),
-        None if is_safe => {
-            let removals = missing.iter().map(|it| format!(" && pvecm delnode {}", it.name()));
-            Step::new(format!("{if_gone}`{force}{}`", removals.collect::<String>()), Means::Manual)
-        }
-        None => return,
-    };
-    first.add_steps(vec![give_up]);
+    if is_safe && cluster.repair().is_none() {
+        let gone = if missing.len() > 1 { format!("{names} are all") } else { "it is".to_owned() };
+        let removals: String =
+            missing.iter().map(|it| [" && pvecm delnode ", it.name()].concat()).collect();
+        let give_up = format!(". If {gone} gone permanently: `{force}{removals}`");
+        first.add_steps(vec![Step::new(give_up, Means::Manual)]);
+    }
 }
 
 /// The start of a command that needs quorum, if only a node without a cluster is missing for that.
@@ -68,15 +64,4 @@ fn force_quorum(cluster: &Cluster<'_>, present: &[Member<'_>]) -> String {
     let has_device = cluster.config.quorum.device.is_some();
     let first = if has_device { "systemctl stop corosync-qdevice; " } else { "" };
     format!("{first}pvecm expected {}", votes(present))
-}
-
-fn recover(cluster: &Cluster<'_>, name: &str) -> Means {
-    let hosts = |is_seen| {
-        let those = cluster.members.iter().filter(|it| cluster.is_seen(it.node.id) == is_seen);
-        those.map(Member::host_name).collect::<Vec<_>>().join(",")
-    };
-    let survivors = hosts(true);
-    let dead = hosts(false);
-    cluster
-        .plugin(&format!("recover {name} --survivors {survivors} --dead {dead} --because \"...\""))
 }

@@ -72,7 +72,8 @@ fn fault(
 }
 
 /// A stage that starts a joining node shares the rollback configuration of the stage that listed
-/// the node. If an earlier change listed it, the rollback removes it from the nodelist.
+/// the node. If an earlier change listed it, the rollback removes it from the nodelist. While a
+/// QDevice votes, the nodelist stays, because another number of nodes changes what that vote is worth.
 pub(crate) fn check_rollback(case: &GuardInput<'_>, step: &Step<'_>) -> Result<(), Refusal> {
     let joiners = || step.stage.joining.keys();
     let lists = |written: &&Step<'_>| {
@@ -81,6 +82,9 @@ pub(crate) fn check_rollback(case: &GuardInput<'_>, step: &Step<'_>) -> Result<(
     let written = case.steps[..step.number - 1].iter().rfind(|earlier| earlier.writes());
     let is_right = match (written.filter(lists), &step.before, &step.back, joiners().next()) {
         (Some(written), ..) => written.stage.back == step.stage.back,
+        (None, Some(old), Some(back), Some(_)) if old.config.quorum.device.is_some() => {
+            back.is_renumbered(Ok(old.document.clone()))
+        }
         (None, Some(old), Some(back), Some(id)) => {
             back.is_renumbered(edit::shorten_list(&old.document, [*id]))
         }

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::guest_import::Importer;
+use super::reinstall;
 use crate::change::{Action, Plan, Proposed, Tombstone};
 use crate::conf::quorum;
 use crate::conf::{NodeEntry, edit};
@@ -43,7 +44,9 @@ pub fn plan(context: PlanContext<'_>, node: &DesiredNode) -> Result<Plan<Propose
     let host = node.host.clone();
     let id = entry.id;
     // The cleanup frees the guest IDs of a host that returns after its separation.
-    sweep(&mut builder, baseline, node);
+    if !reinstall::inherits_guests(&node.name, joiner.view, observed) {
+        sweep(&mut builder, baseline, node);
+    }
     if let Some(importer) = &importer {
         importer.check(&mut builder);
     }
@@ -100,14 +103,19 @@ pub fn resume(
     if let Some(importer) = &importer {
         importer.check(&mut builder);
     }
-    quorum_options::remove(&mut builder)?;
-    qdevice::plan::suspend(&mut builder)?;
-    // A rollback removes the node from the nodelist, and only one vote may change at a time.
-    vote_steps::lower_to_one(&mut builder, id)?;
     let host = joiner.node.host.clone();
-    send_authkey(&mut builder, baseline, joiner, recipient);
     let summary = format!("Start corosync and pmxcfs on {host}, already listed as node {id}");
-    builder.start_listed(summary, id, host.clone())?;
+    if qdevice::plan::is_needed_for_quorum(&builder) {
+        send_authkey(&mut builder, baseline, joiner, recipient);
+        builder.start_beside_qdevice(summary, id, host)?;
+    } else {
+        quorum_options::remove(&mut builder)?;
+        qdevice::plan::suspend(&mut builder)?;
+        // A rollback removes the node from the nodelist, and only one vote may change at a time.
+        vote_steps::lower_to_one(&mut builder, id)?;
+        send_authkey(&mut builder, baseline, joiner, recipient);
+        builder.start_listed(summary, id, host)?;
+    }
     if let Some(importer) = importer {
         importer.import(&mut builder);
     }

@@ -19,7 +19,7 @@ use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::managed_keys::ManagedKeys;
 use crate::kinds::common::plan::quorum_options;
-use crate::reason::{Cause, Cure, Field, Means, Obstacle, Remark, STEP};
+use crate::reason::{Cause, Cure, Field, Obstacle, Remark, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::DesiredCluster;
 use crate::situation::qdevice::{
@@ -160,13 +160,9 @@ pub(crate) fn suspend(builder: &mut PlanBuilder<'_>) -> Result<(), Obstacle> {
         return Ok(());
     }
     if !nodes_are_enough(builder) {
-        let cure = Means::command("host replace NAME --because REASON");
-        let message = format!(
-            "the running members only have quorum with the vote of the QDevice, which this change \
-             removes temporarily; start the other nodes first (for a reinstalled node, power it off \
-             and {STEP})"
-        );
-        return Err(Obstacle::new(Cause::QuorumNeedsQdevice, message).cured_by([cure]));
+        let message = "the running members only have quorum with the vote of the QDevice, which \
+                       this change removes temporarily; start the other nodes first";
+        return Obstacle::stop(Cause::QuorumNeedsQdevice, message);
     }
     quorum_options::remove(builder)?;
     tear_down(builder)
@@ -212,6 +208,11 @@ pub(crate) fn is_removed_with_dead_nodes(
         return Obstacle::stop(Cause::QuorumNeedsQdevice, message);
     }
     Ok(true)
+}
+
+/// Whether the running nodes would lose quorum without the QDevice's votes.
+pub(crate) fn is_needed_for_quorum(builder: &PlanBuilder<'_>) -> bool {
+    builder.config().quorum.device.is_some() && !nodes_are_enough(builder)
 }
 
 /// Whether the running nodes have quorum while the QDevice's votes are expected but missing.

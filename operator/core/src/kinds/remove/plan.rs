@@ -21,7 +21,7 @@ use crate::ids::{HostName, NodeId};
 use crate::kinds::common::plan::baseline::{Baseline, Member, MemberState, host_list};
 use crate::kinds::common::plan::builder::PlanBuilder;
 use crate::kinds::common::plan::context::PlanContext;
-use crate::kinds::common::plan::preflight::guests_unknown;
+use crate::kinds::common::plan::preflight::{self, guests_unknown};
 use crate::kinds::common::plan::{quorum_options, vote_steps};
 use crate::kinds::{authkey, ha, qdevice};
 use crate::pve::references::Reference;
@@ -56,20 +56,13 @@ pub fn next<'a>(baseline: &Baseline<'a>) -> Option<(NodeId, Member<'a>)> {
 pub fn plan(context: PlanContext<'_>) -> Result<Option<Plan<Proposed>>, Obstacle> {
     let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
     let Some((id, Member { node, view })) = next(baseline) else { return Ok(None) };
-    refuse_server(context)?;
-    refuse(context)?;
-    if context.situation.lacks_inventory(view) {
-        return Err(guests_unknown(&node.host, view));
-    }
+    let alone = separates(desired, node, observed);
+    let cleaned = cleaned(desired, view);
+    let keeps_guests = was_separated_manually(view, observed) || alone.is_some();
+    preflight::refuse(&obstacles(context, Member { node, view }))?;
     if baseline.members().count() == 1 {
         return dissolve(context, Member { node, view }).map(Some);
     }
-    let alone = separates(desired, node, observed);
-    let cleaned = cleaned(desired, view);
-    let is_standalone = was_separated_manually(view, observed);
-    let keeps_guests = is_standalone || alone.is_some();
-    refuse_leftovers(Member { node, view }, &cleaned, is_standalone, keeps_guests)?;
-    refuse_shared(&node.host, view, alone.as_ref())?;
 
     let mut builder = PlanBuilder::new(context)?;
     let is_dead = view.declared_dead().is_some();
@@ -201,23 +194,40 @@ fn dissolve(
     Ok(builder.finish(message))
 }
 
-/// Refuses a removal that would leave guests, references or settings of the node in the cluster.
-/// `is_standalone`: the host was separated manually.
-fn refuse_leftovers(
-    Member { node, view }: Member<'_>,
-    cleaned: &BTreeSet<Reference>,
-    is_standalone: bool,
-    keeps_guests: bool,
-) -> Result<(), Obstacle> {
-    // Such a host's view has only those guests of the cluster that its own database lacks.
+/// All that keeps a member from leaving.
+fn obstacles(context: PlanContext<'_>, Member { node, view }: Member<'_>) -> Vec<Obstacle> {
+    let PlanContext { situation: Situation { desired, observed, .. }, baseline } = context;
+    let host = &node.host;
+    let mut found = Vec::from_iter(refuse_server(context).err());
+    found.extend(refuse(context).err());
+    // The advice to stop HA would keep it from recovering the guests of dead nodes.
+    let mut dead = baseline.in_state(MemberState::Dead);
+    if let Err(why) = dead.try_for_each(|(_, dead)| refuse_unrecovered(&dead.node.host, dead.view))
+    {
+        found.push(why);
+        return found;
+    }
+    found.extend(ha::plan::refuse_removal(desired, baseline).err());
+    if context.situation.lacks_inventory(view) {
+        found.push(guests_unknown(host, view));
+        return found;
+    }
+    if baseline.members().count() == 1 {
+        return found;
+    }
+    let alone = separates(desired, node, observed);
+    let is_standalone = was_separated_manually(view, observed);
+    let keeps_guests = is_standalone || alone.is_some();
+    // The view of a host that was separated manually has only the guests that its own database lacks.
     if is_standalone && !view.guests.is_empty() {
-        return Err(orphaned_guests(&node.host, view));
+        found.push(orphaned_guests(host, view));
     }
     if is_standalone || !view.has_own_database() {
-        refuse_references(&node.host, view, cleaned, keeps_guests)?;
-        refuse_settings(&node.host, view, keeps_guests)?;
+        found.extend(refuse_references(host, view, &cleaned(desired, view), keeps_guests).err());
+        found.extend(refuse_settings(host, view, keeps_guests).err());
     }
-    Ok(())
+    found.extend(refuse_shared(host, view, alone.as_ref()).err());
+    found
 }
 
 /// Plans the rest of a removal that ended after the nodelist changed, because it was done manually
@@ -308,8 +318,5 @@ fn refuse(context: PlanContext<'_>) -> Result<(), Obstacle> {
         );
         return Err(Obstacle::new(Cause::NotQuorate, message).cured_by([cure]));
     }
-    // This comes before the advice to stop HA, which would keep it from recovering these guests.
-    let mut dead = baseline.in_state(MemberState::Dead);
-    dead.try_for_each(|(_, Member { node, view })| refuse_unrecovered(&node.host, view))?;
-    ha::plan::refuse_removal(desired, baseline)
+    Ok(())
 }

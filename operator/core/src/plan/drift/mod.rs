@@ -65,7 +65,13 @@ impl fmt::Display for Difference {
 pub fn differences(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Difference> {
     let current = observed.file_in_force();
     let text = current.and_then(|file| Some(ConfText::new(file.version?, file.text.clone()?)));
-    let edited = text.map(|text| edited(desired, observed, &text)).unwrap_or_default();
+    let mut edited = text.map(|text| edited(desired, observed, &text)).unwrap_or_default();
+    // The spec's QDevice depends on the number of nodes, so it differs after `pvecm delnode` too.
+    let listed =
+        edited.text.keys().filter(|key| key.starts_with("nodelist.") && key.ends_with(".nodeid"));
+    if listed.count() != desired.nodes.len() {
+        edited.wanted.retain(|key, _| !key.starts_with("quorum.device."));
+    }
     let mut rows: BTreeMap<Row, Vec<HostName>> = BTreeMap::new();
     for node in &desired.nodes {
         let is_current = |view: &&HostView| observed.freshness(view) == Freshness::Current;

@@ -616,3 +616,39 @@ fn a_node_that_was_deleted_while_it_ran_leaves_before_the_qdevice_changes() {
     world.desired.nodes.pop();
     assert!(proven(&world).summary.starts_with("Finish the removal of n4"));
 }
+
+/// n2 of two nodes with a QDevice is reinstalled.
+fn reinstalled_beside_qdevice() -> World {
+    let mut world = widowed(2, &[2], AlgorithmWish::Auto);
+    let fresh = World::new(2).observed.hosts.remove(&host(2)).unwrap();
+    world.observed.hosts.insert(host(2), fresh);
+    world
+}
+
+#[test]
+fn a_reinstalled_node_of_two_returns_while_the_qdevice_keeps_voting() {
+    let mut world = reinstalled_beside_qdevice();
+    let plan = proven(&world);
+    assert!(plan.summary.contains("with its guests' configurations"), "{}", plan.summary);
+    for stage in &plan.stages {
+        assert!(!stage.has_action(&Action::StopDevice {}), "{}", stage.summary);
+        let mut files = stage.back.iter().chain([&stage.config]);
+        assert!(files.all(|it| it.text.contains("name: n2") && it.text.contains("device {")));
+    }
+    round(&mut world);
+    assert!(world.text().node(id(2)).is_some() && world.host(2).device.casts);
+}
+
+#[test]
+fn an_untouched_qdevice_is_no_manual_edit_after_pvecm_delnode() {
+    let mut world = widowed(2, &[2], AlgorithmWish::Auto);
+    world.host(2).absence = None;
+    let without_n2 = |text: &str| {
+        let document = Document::parse(text.as_bytes());
+        let edited = edit::shorten_list(&document, [id(2)]).unwrap();
+        String::from_utf8(edited.as_bytes().to_vec()).unwrap()
+    };
+    world.rewrite(without_n2);
+    let found = crate::plan::drift::differences(&world.desired, &world.observed);
+    assert!(found.iter().all(|it| !it.key.starts_with("quorum.")), "{found:?}");
+}

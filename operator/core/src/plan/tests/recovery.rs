@@ -388,3 +388,18 @@ fn a_stopped_corosync_is_not_evidence_that_a_dead_node_runs() {
     survivor.link_faults.clear();
     assert_eq!(blocker(&world).0, Cause::NotQuorate);
 }
+
+#[test]
+fn a_node_that_returns_after_a_recovery_keeps_the_guests_in_its_directory() {
+    let mut world = lost();
+    round(&mut world);
+    world.host(1).link_faults.clear();
+    round(&mut world);
+    let fresh = World::new(3).observed.hosts.remove(&host(2)).unwrap();
+    world.observed.hosts.insert(host(2), fresh);
+    world.host(1).node_directories.leftover.insert("n2".parse().unwrap(), 1);
+    let plan = proven(&world);
+    assert!(plan.summary.contains("with its guests' configurations"), "{}", plan.summary);
+    let mut actions = plan.stages.iter().flat_map(|stage| stage.actions.values().flatten());
+    assert!(!actions.any(|action| matches!(action, Action::Sweep(_))));
+}

@@ -47,6 +47,12 @@ impl HaFiles {
         Status::parse(self).is_none_or(|status| !status.has_fresh_lrm())
     }
 
+    /// Whether the CRM manages a guest; `None` if a file cannot be parsed.
+    pub fn crm_manages(&self, guest: u32) -> Option<bool> {
+        let status = Status::parse(self)?;
+        Some(["vm", "ct"].iter().any(|kind| status.service(&format!("{kind}:{guest}")).is_some()))
+    }
+
     /// Whether the CRM lists a node; `None` if its file is missing or cannot be parsed. The CRM
     /// lists a removed node for another hour.
     pub fn crm_lists(&self, node: &str) -> Option<bool> {

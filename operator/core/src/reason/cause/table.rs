@@ -106,7 +106,8 @@ causes! {
             it under a free ID and remove the original. If a storage is another place in the \
             cluster, give it another ID on the host. Add a missing shared storage, alias or other \
             definition in the cluster. Disable a storage on the host if no guest needs it. To \
-            accept a loss, add its name to `spec.acceptedLosses` of the PveHost."
+            accept a loss, pass `--accept-loss NAME` to `node add`, or add its name to \
+            `spec.acceptedLosses` of the PveHost."
     }
     ImportPending: EndsByItself {
         means: "An agent is reading /etc/pve before a join with guests, or is about to write the \
@@ -639,7 +640,7 @@ causes! {
             configuration of the guest that the message names could be lost.",
         act: "Do not restart corosync or reconnect the nodes by hand, because that merges them \
             too. Keep the guest with `kubectl pvecm repair --standalone NAME`, and join that node \
-            again with its guests. To accept the loss, add the guest to `spec.acceptedLosses` of \
+            again with its guests. To accept the loss, pass `--accept-loss guest/ID` to `repair`, which sets `spec.acceptedLosses` of \
             the PveHost, as the message shows."
     }
     GuestWouldRunTwice: Lasting {

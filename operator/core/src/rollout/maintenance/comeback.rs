@@ -171,7 +171,11 @@ impl Comeback {
     fn missing_guests(&self, held: &Permission) -> BTreeSet<u32> {
         let Some(before) = &self.before else { return BTreeSet::new() };
         let node = held.node.as_str();
-        let ours = held.guests.moves.iter().filter(|it| it.method != Method::ShutdownByHa);
+        let ours = held
+            .guests
+            .moves
+            .iter()
+            .filter(|it| ![Method::ShutdownByHa, Method::Offline].contains(&it.method));
         let ours: BTreeSet<u32> = ours.map(|it| it.guest).collect();
         // The permission of an earlier release has no moves.
         let staying_off = &before.staying_off - &ours;

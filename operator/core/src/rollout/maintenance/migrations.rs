@@ -2,6 +2,8 @@
 //!
 //! An order follows from where its guest is now, so it lasts until the hosts report its effect.
 
+use std::collections::BTreeSet;
+
 use super::moves::{Method, Move};
 use super::orders::{Action, MOST_ORDERS, Order, OrderState};
 use super::permission::Permission;
@@ -16,9 +18,9 @@ pub(super) enum Delay {
 }
 
 impl Maintenance {
-    /// The migrations of the guests that still run on the node.
+    /// The migrations of the guests that have yet to leave the node.
     pub(super) fn outward_orders(&self, held: &Permission) -> Vec<Order> {
-        let running = self.comeback.running_on(&held.node);
+        let running = self.guests_to_move(&held.node);
         let series = self.series(held, "out");
         let order = |Move { guest, method, target }: &Move| {
             let target =
@@ -27,7 +29,29 @@ impl Maintenance {
                 Order::new(&series, &held.node, method.migration()).for_guest(*guest, Some(target)),
             )
         };
-        held.guests.moves.iter().filter_map(order).take(MOST_ORDERS).collect()
+        // A leaving node keeps the order for its rules beside these.
+        held.guests.moves.iter().filter_map(order).take(MOST_ORDERS - 1).collect()
+    }
+
+    /// The running guests of a node, or all guests of one that leaves. `None` if they are unknown.
+    pub(super) fn guests_to_move(&self, node: &str) -> Option<&BTreeSet<u32>> {
+        let guests = self.comeback.nodes.get(node)?;
+        if self.options.is_leaving { guests.configured.as_ref() } else { guests.running.as_ref() }
+    }
+
+    /// Orders a chore of a leaving node, and fails until it is done.
+    pub(super) fn order_chore(&self, held: &mut Permission, action: Action) -> Result<(), Delay> {
+        if !self.options.is_leaving {
+            return Ok(());
+        }
+        let order = Order::new(&self.series(held, "out"), &held.node, action);
+        let progress = match self.work_of(&held.node).and_then(|work| work.result(&order)) {
+            Some(it) if it.state == OrderState::Done => Ok(()),
+            Some(it) if it.state == OrderState::Failed => Err(Delay::Failed(it.message.clone())),
+            Some(_) | None => Err(Delay::Pending(order.description())),
+        };
+        held.guests.orders.push(order);
+        progress
     }
 
     /// The migrations of the guests that are elsewhere, and the starts of those that we have stopped. A
@@ -49,7 +73,11 @@ impl Maintenance {
                 Method::Shutdown | Method::Restart if is_off => {
                     Some(Order::new(&series, home, Action::Start).for_guest(it.guest, None))
                 }
-                Method::Live | Method::LiveWithDisks | Method::Shutdown | Method::Restart => None,
+                Method::Live
+                | Method::LiveWithDisks
+                | Method::Offline
+                | Method::Shutdown
+                | Method::Restart => None,
             }
         };
         let awaited = held.guests.moves.iter().filter(|it| !self.comeback.is_waived(it.guest));

@@ -32,7 +32,7 @@ pub struct Move {
     /// Its ID.
     #[schemars(with = "i32", range(min = 1, max = i32::MAX))]
     pub guest: u32,
-    /// `Live` or `LiveWithDisks`: it migrates. `Restart`: it restarts on the target. `Shutdown`: it
+    /// `Live`, `LiveWithDisks` or `Offline`: it migrates. `Restart`: it restarts on the target. `Shutdown`: it
     /// stays, and is started after a reboot. `ShutdownByHa`: HA does that.
     pub method: Method,
     /// The node that runs it meanwhile.
@@ -52,6 +52,8 @@ pub enum Method {
     LiveWithDisks,
     /// A container's migration.
     Restart,
+    /// The migration of a stopped guest or a template.
+    Offline,
     /// The guest stays, and a reboot shuts it down.
     Shutdown,
     /// The same for a guest that HA starts again.
@@ -62,7 +64,7 @@ impl Method {
     /// A guest that was to stay may have been moved by the administrator's command, with its disks.
     pub(super) const fn migration(self) -> Action {
         match self {
-            Self::Live | Self::Restart => Action::Migrate,
+            Self::Live | Self::Restart | Self::Offline => Action::Migrate,
             Self::LiveWithDisks | Self::Shutdown | Self::ShutdownByHa => Action::MigrateWithDisks,
         }
     }

@@ -32,4 +32,7 @@ pub struct Options {
     /// The node may go down although Ceph objects.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ignore_ceph: bool,
+    /// The node is emptied for its removal, so all its guests move, and none returns.
+    #[serde(skip)]
+    pub is_leaving: bool,
 }

@@ -22,7 +22,7 @@ pub struct Order {
     pub node: String,
     /// `Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of
     /// packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and
-    /// `Start`: of a guest.
+    /// `Start`: of a guest. `LeaveRules` and `LeaveSettings`: the edits before the node's removal.
     pub action: Action,
     /// The guest to migrate or start. For `Reboot`, the guests that it may shut down.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -57,6 +57,10 @@ pub enum Action {
     MigrateWithDisks,
     /// Start a guest.
     Start,
+    /// Take the node out of HA's rules and groups, which would bring its guests back.
+    LeaveRules,
+    /// Take it out of the storages and jobs too.
+    LeaveSettings,
 }
 
 impl Action {
@@ -88,6 +92,10 @@ impl Order {
             (Action::Download, _) => format!("the download on {node}"),
             (Action::Install, _) => format!("the upgrade of {node}"),
             (Action::Reboot, _) => format!("the reboot of {node}"),
+            (Action::LeaveRules, _) => format!("the edit of the HA rules that name {node}"),
+            (Action::LeaveSettings, _) => {
+                format!("the edit of the storages and jobs that name {node}")
+            }
             (_, Some(target)) => format!("the migration of {guest} from {node} to {target}"),
             (_, None) => format!("the start of {guest} on {node}"),
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::harm;
 use super::migrations::Delay;
 use super::moves::{GuestWork, Move};
+use super::orders::Action;
 use super::outlook::Outlook;
 use super::permission::MaintenanceState::{
     Checking, Evacuating, Granted, Overdue, Refused, Returning,
@@ -71,7 +72,8 @@ impl Judge<'_> {
         Some(match self.check(&request.node, known.and(answer.as_ref())) {
             Ok(guests) => {
                 let has_moves = guests.moves.iter().any(|it| it.target.is_some());
-                let has_work = has_moves || !guests.kept_off.is_empty() || *moves_ha_guests;
+                let has_chores = self.maintenance.options.is_leaving || !guests.kept_off.is_empty();
+                let has_work = has_moves || has_chores || *moves_ha_guests;
                 let state = if has_work { Evacuating } else { Granted };
                 self.enter(Permission { guests, ..request }, state, None)
             }
@@ -102,10 +104,12 @@ impl Judge<'_> {
         let (state, delay) = match held.state {
             Refused | Checking => return None,
             Granted if is_requested => (Granted, self.new_objection(&held).map(Hold::Objection)),
-            Evacuating if is_requested => match self.evacuate(&mut held) {
-                Ok(()) => (Granted, None),
-                Err(delay) => (Evacuating, Some(delay)),
-            },
+            Evacuating if is_requested => {
+                match self.evacuate(&mut held).and_then(|()| self.finish_chores(&mut held)) {
+                    Ok(()) => (Granted, None),
+                    Err(delay) => (Evacuating, Some(delay)),
+                }
+            }
             Granted | Evacuating => (Returning, None),
             Returning | Overdue => {
                 let delay = self.bring_home(&mut held).err()?;
@@ -161,7 +165,11 @@ impl Judge<'_> {
     }
 
     fn require_no_objection(&self, node: &str) -> Result<(), Hold> {
-        match self.objection(node, self.maintenance.options.allow_quorum_loss) {
+        let options = self.maintenance.options;
+        match self.objection(node, options.allow_quorum_loss) {
+            // A leaving node votes until its removal, which has its own checks.
+            Some(Objection::TwoNodes | Objection::TwoNodesWithHa | Objection::QuorumLost(_))
+                if options.is_leaving => {}
             Some(it @ (Objection::TwoNodes | Objection::TwoNodesWithHa)) => {
                 return Err(Hold::Lasting(it.to_string()));
             }
@@ -183,13 +191,14 @@ impl Judge<'_> {
         self.ha_fault().map_or(Ok(()), |fault| Err(Hold::Objection(fault)))?;
         // The running guests are reported with the answer, so they are current only now.
         require_done(node, answer)?;
-        let Maintenance { comeback, .. } = self.maintenance;
+        let Maintenance { comeback, options, .. } = self.maintenance;
         let moves = accepted(&self.place(self.maintenance.placer(), node, &BTreeSet::new())?)?;
         self.require_settled(node)?;
-        Ok(GuestWork { moves, kept_off: comeback.started_by_boot(node), orders: Vec::new() })
+        let kept_off = if options.is_leaving { Vec::new() } else { comeback.started_by_boot(node) };
+        Ok(GuestWork { moves, kept_off, orders: Vec::new() })
     }
 
-    /// Places the node's running guests, except the `settled` ones.
+    /// Places the guests that have to leave the node, except the `settled` ones.
     pub(super) fn place(
         &self,
         placer: Placer<'_>,
@@ -224,7 +233,8 @@ impl Judge<'_> {
                 "the agent of {silent} has not reported its memory"
             )));
         }
-        Ok(placer.place(node, &guests, &others))
+        let all = self.maintenance.guests_to_move(node).map(|all| all - settled);
+        Ok(placer.place(node, &all.unwrap_or_default(), &others))
     }
 
     /// Orders the migrations that are due, and ends when the node runs only the guests that may stay.
@@ -239,8 +249,11 @@ impl Judge<'_> {
         let placer = Placer { moves_ha_guests: held.moves_ha_guests, ..self.maintenance.placer() };
         let added = self.place(placer, &node, &settled).and_then(|it| accepted(&it));
         held.guests.moves.extend(added.iter().flatten().cloned());
-        held.guests.orders = self.maintenance.outward_orders(held);
-        self.maintenance.delay(&held.guests.orders).map_or(Ok(()), |it| Err(Hold::from(it)))?;
+        self.maintenance.order_chore(held, Action::LeaveRules)?;
+        let migrations = self.maintenance.outward_orders(held);
+        let delay = self.maintenance.delay(&migrations);
+        held.guests.orders.extend(migrations);
+        delay.map_or(Ok(()), Err)?;
         added?;
         match (answer, outlook.unmovable.first()) {
             (Some(Answer::NotDone(why)), Some(guests)) => {
@@ -260,6 +273,19 @@ impl Judge<'_> {
         }
         self.require_settled(&node)?;
         comeback.failed_move(held).map_or(Ok(()), |why| Err(Hold::Pending(why)))
+    }
+
+    /// Takes a node that has lost its last guest out of the settings. Its guests then stay away.
+    fn finish_chores(&self, held: &mut Permission) -> Result<(), Hold> {
+        if !self.maintenance.options.is_leaving {
+            return Ok(());
+        }
+        if self.maintenance.guests_to_move(&held.node).is_none_or(|left| !left.is_empty()) {
+            return Err(Hold::Pending(format!("{} has not reported that it is empty", held.node)));
+        }
+        self.maintenance.order_chore(held, Action::LeaveSettings)?;
+        held.guests = GuestWork::default();
+        Ok(())
     }
 
     /// Fails while a reboot would abort a task, or stop a guest without consent.

@@ -77,8 +77,13 @@ pub struct Placement {
     fates: BTreeMap<Fate, BTreeSet<u32>>,
     /// The guests that HA's maintenance mode would leave on the node, as messages.
     unmovable: Vec<String>,
+    /// No guest comes back.
+    is_final: bool,
 }
 
+const RESTARTS: &str = "a container moves only with a restart";
+const TO_STOP_OR_CHANGE: &str = "shut such guests down, or change them";
+const TO_CHANGE: &str = "change or remove such guests";
 const TO_SHUT_DOWN: &str = "to let the reboot shut such guests down, pass --allow-shutdown";
 const TO_RESTART: &str = "to restart containers on another node, pass --allow-restart";
 const TO_COPY: &str = "to copy such disks, pass --with-local-disks, or else --allow-shutdown";
@@ -88,8 +93,13 @@ const NOT_APPROVED: &str = "the approved plan does not stop such guests, so migr
 impl<'a> Placer<'a> {
     /// Places these guests of a node on the `others`, the largest first.
     pub fn place(&self, node: &'a str, ids: &BTreeSet<u32>, others: &[&'a str]) -> Placement {
-        let mut placement =
-            Placement { node: node.to_owned(), fates: BTreeMap::new(), unmovable: Vec::new() };
+        let is_final = self.options.is_leaving;
+        let mut placement = Placement {
+            node: node.to_owned(),
+            fates: BTreeMap::new(),
+            unmovable: Vec::new(),
+            is_final,
+        };
         let mut guests = self.table.guests_of(node).unwrap_or_default();
         guests.retain(|guest| ids.contains(&guest.id));
         let sizes = self.capacity(node).into_iter().flat_map(|it| &it.guests);
@@ -99,14 +109,24 @@ impl<'a> Placer<'a> {
         let takes_guests = |other: &&&str| !self.table.in_ha_maintenance().contains(**other);
         let room = |other: &str| self.capacity(other).map_or(u32::MAX, |it| it.free_mebibytes);
         let free = others.iter().filter(takes_guests);
-        let mut free = free.map(|it| (*it, room(it).saturating_sub(RESERVED_MIB))).collect();
+        let mut free: BTreeMap<&str, u32> =
+            free.map(|it| (*it, room(it).saturating_sub(RESERVED_MIB))).collect();
         for guest in &guests {
             let size = sizes.get(&guest.id).copied().unwrap_or(0);
-            placement.fates.entry(self.fate(guest, size, &mut free)).or_default().insert(guest.id);
+            let choose = if is_final { Self::final_fate } else { Self::fate };
+            placement
+                .fates
+                .entry(choose(self, guest, size, &mut free))
+                .or_default()
+                .insert(guest.id);
         }
         for id in ids - &guests.iter().map(|guest| guest.id).collect() {
             let why = format!("{node} reports no configuration");
-            let fate = self.shut_down(id, Method::Shutdown, why, TO_SHUT_DOWN);
+            let fate = match free.keys().next().filter(|_| is_final) {
+                // The table has no templates.
+                Some(target) => Fate::Moves(Method::Offline, (*target).to_owned()),
+                None => self.shut_down(id, Method::Shutdown, why, TO_SHUT_DOWN),
+            };
             placement.fates.entry(fate).or_default().insert(id);
         }
         let outlook = Outlook::new(self.table, node, others).filter(|_| self.moves_ha_guests);
@@ -132,7 +152,7 @@ impl<'a> Placer<'a> {
             Err(why) if is_of_ha => return Fate::Refused(why.to_string(), FOR_HA),
             Err(why) => return stays(why.to_string(), TO_SHUT_DOWN),
         };
-        let restarts = || "a container moves only with a restart".to_owned();
+        let restarts = || RESTARTS.to_owned();
         let may_restart = allow_restart || is_of_ha && allow_shutdown;
         let fate = match guest.hindrance_on(target) {
             Some(disk) if !is_of_ha && !with_local_disks => {
@@ -152,6 +172,41 @@ impl<'a> Placer<'a> {
         };
         free.entry(target).and_modify(|room| *room -= size);
         fate
+    }
+
+    /// The fate of a guest whose node leaves. Its local disks go with it, and HA is told its target.
+    fn final_fate(&self, guest: &Guest<'a>, size: u32, free: &mut BTreeMap<&'a str, u32>) -> Fate {
+        let hindrance = |node| guest.unmet_need(node, |kind| kind != NeedKind::LocalDisk);
+        let is_stopped = guest.is_running() == Some(false);
+        let target = if is_stopped {
+            let rank =
+                |node: &&'a str| (hindrance(*node).is_some(), guest.hindrance_on(node).is_some());
+            free.keys().copied().min_by_key(rank).ok_or(Mismatch::NoNode)
+        } else {
+            self.target(guest, size, free)
+        };
+        let target = match target {
+            Ok(target) => target,
+            Err(why) => return Fate::Refused(why.to_string(), TO_STOP_OR_CHANGE),
+        };
+        let apart = match guest.recovery(&free.keys().copied().collect::<Vec<_>>()) {
+            Recovery::Impossible(why) if why.need.kind == NeedKind::SeparationRule => Some(why),
+            _placeable => None,
+        };
+        if let Some(why) = hindrance(target).or(apart) {
+            return Fate::Refused(why.to_string(), TO_CHANGE);
+        }
+        let method = if is_stopped {
+            Method::Offline
+        } else if !guest.is_container() {
+            if guest.has_need(NeedKind::LocalDisk) { Method::LiveWithDisks } else { Method::Live }
+        } else if self.options.allow_restart {
+            Method::Restart
+        } else {
+            return Fate::Refused(RESTARTS.to_owned(), TO_RESTART);
+        };
+        free.entry(target).and_modify(|room| *room = room.saturating_sub(size));
+        Fate::Moves(method, target.to_owned())
     }
 
     fn shut_down(&self, id: u32, method: Method, why: String, step: &'static str) -> Fate {
@@ -230,21 +285,27 @@ impl Placement {
             let Fate::Refused(why, step) = fate else { return None };
             let node = &self.node;
             let guests = named_guests(ids);
-            Some(format!("{node} runs {guests}, which cannot migrate live, because {why}; {step}"))
+            Some(if self.is_final {
+                format!("{guests} cannot leave {node}, because {why}; {step}")
+            } else {
+                format!("{node} runs {guests}, which cannot migrate live, because {why}; {step}")
+            })
         };
         self.unmovable.iter().cloned().chain(self.fates.iter().filter_map(refusal)).collect()
     }
 
     /// One line for each effect. It names no target, because the free memory at the node's turn decides.
     pub fn effects(&self) -> Vec<String> {
+        let back = if self.is_final { "" } else { ", and back" };
         let mut effects: BTreeMap<[String; 2], BTreeSet<u32>> = BTreeMap::new();
         for (fate, ids) in &self.fates {
             let (before, after) = match fate {
-                Fate::Moves(Method::Restart, _) => ("restart", "on another node, and back".into()),
+                Fate::Moves(Method::Restart, _) => ("restart", format!("on another node{back}")),
                 Fate::Moves(Method::LiveWithDisks, _) => {
-                    ("migrate", "live with local disks, and back".into())
+                    ("migrate", format!("live with local disks{back}"))
                 }
-                Fate::Moves(..) => ("migrate", "live, and back".into()),
+                Fate::Moves(Method::Offline, _) => ("migrate", "offline".into()),
+                Fate::Moves(..) => ("migrate", format!("live{back}")),
                 Fate::MovedByHa => ("let HA migrate", "live, and back".into()),
                 Fate::RestartedByHa => ("let HA restart", "on another node, and back".into()),
                 Fate::ShutDown(_, why) => {

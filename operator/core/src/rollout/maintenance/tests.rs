@@ -1,3 +1,4 @@
+mod leaving;
 mod placement;
 mod run;
 mod site;

@@ -5,6 +5,7 @@
 
 mod recovery;
 mod table;
+pub mod takeover;
 #[cfg(test)]
 mod tests;
 mod wording;

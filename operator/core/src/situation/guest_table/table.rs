@@ -168,7 +168,16 @@ impl<'a> Guest<'a> {
 
     /// What keeps a node from starting it, apart from HA's rules. A certain hindrance comes first.
     pub fn hindrance_on(&self, node: &'a str) -> Option<Hindrance<'a>> {
-        let unmet = self.needs().filter_map(|need| {
+        self.unmet_need(node, |_| true)
+    }
+
+    /// The same, among some kinds of needs.
+    pub(crate) fn unmet_need(
+        &self,
+        node: &'a str,
+        counts: impl Fn(NeedKind) -> bool,
+    ) -> Option<Hindrance<'a>> {
+        let unmet = self.needs().filter(|need| counts(need.kind)).filter_map(|need| {
             let is_met = self.is_met(need, node);
             (is_met != Some(true)).then_some(Hindrance { need, node, is_certain: is_met.is_some() })
         });

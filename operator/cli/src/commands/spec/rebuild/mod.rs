@@ -7,17 +7,19 @@ mod lost;
 mod old_votes;
 
 use anyhow::Context as _;
-use kube::{Api, ResourceExt as _};
-use pvecm_crds::PveCluster;
-use pvecm_crds::cluster::DeviceAlgorithm;
+use kube::Api;
+use pvecm_crds::cluster::{DeletionPolicy, DeviceAlgorithm};
 use pvecm_crds::host::Role;
 use pvecm_crds::spec::file::without_defaults;
+use pvecm_crds::{PveCluster, PveClusterSpec};
 
 use self::lost::LostCluster;
 use super::hosts::{EnrolFlags, Enrolment};
+use crate::commands::host::remove::delete_objects;
 use crate::connection::Connection;
 use crate::dialogue::editor::{Editor, checked};
 use crate::dialogue::flags::ApplyFlags;
+use crate::dialogue::ownership::foreign_managers;
 use crate::dialogue::preview::Target;
 use crate::dialogue::proposal::propose_edit;
 use crate::dialogue::user;
@@ -46,13 +48,8 @@ pub struct Args {
 
 pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     let enrolment = args.enrol.read(connection)?;
-    let mut failures = Failures::default();
     let Inventory { client, namespace, hosts } = Inventory::read(connection).await?;
-    let mut sessions = Vec::new();
-    for host in &args.hosts {
-        sessions.extend(failures.record(host, Session::open_reinstalled(host, None).await));
-    }
-    failures.require_none("nothing was changed")?;
+    let mut sessions = open_named(&args.hosts).await?;
     let first = sessions.first_mut().context("name the node with the restored copy")?;
     let files = first.restored_files().await?;
     let lost = LostCluster::new(files, &first.facts.hostname, &args.without)?;
@@ -60,22 +57,11 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let api = Api::namespaced(client.clone(), &namespace);
     let existing = live::get::<PveCluster>(&api, &name).await?;
     let editor = Editor { client, namespace, name };
-    let mut verdict = match existing {
-        None => Box::pin(create(args, &editor, &lost, enrolment, sessions, connection)).await?,
-        Some(_) if enrolled_as(&first.facts, &hosts).is_some() => {
-            Box::pin(editor.propose(&args.apply.allowing_lost_settings(), |_, _| Ok(()))).await?
-        }
-        Some(old) => {
-            let hosts: Vec<_> =
-                old.spec.nodes.iter().map(|it| format!("pvehost/{}", it.host())).collect();
-            refuse!(
-                "the server still has the lost cluster; run `kubectl delete -n {} pvecluster/{} {}`, and \
-                 then this command again",
-                editor.namespace,
-                old.name_any(),
-                hosts.join(" ")
-            );
-        }
+    let mut verdict = if existing.is_some() && enrolled_as(&first.facts, &hosts).is_some() {
+        Box::pin(editor.propose(&args.apply.allowing_lost_settings(), |_, _| Ok(()))).await?
+    } else {
+        Box::pin(forget(&editor, existing.as_ref(), &args.apply)).await?;
+        Box::pin(create(args, &editor, &lost, enrolment, sessions, connection)).await?
     };
     if verdict == Verdict::Fine && !args.apply.dry_run {
         verdict = Box::pin(add_qdevice(args, &editor, &lost, connection)).await?;
@@ -175,4 +161,48 @@ async fn add_qdevice(
         Ok(())
     });
     Box::pin(proposal).await
+}
+
+/// Deletes the objects of the lost cluster from a server that has survived it.
+async fn forget(
+    editor: &Editor,
+    old: Option<&PveCluster>,
+    flags: &ApplyFlags,
+) -> anyhow::Result<()> {
+    let Some(old) = old else { return Ok(()) };
+    let Editor { client, namespace, name } = editor;
+    let snapshot = editor.snapshot().await?;
+    if let Some(host) = snapshot.hosts.values().find(|host| live::is_connected(host)) {
+        refuse!(
+            "{name} is not lost, because {} still reports; power it off",
+            live::node_name(host)
+        );
+    }
+    if let Some(manager) = foreign_managers(old).first() {
+        refuse!("{manager} still has the lost cluster {name}; remove it there");
+    }
+    if flags.dry_run {
+        refuse!("the server has to forget the lost cluster {name} first; leave out --dry-run");
+    }
+    let question = format!("The server still has the lost cluster {name}. Forget it?");
+    user::require_consent(flags.is_agreed(), &question)?;
+    if old.spec.deletion_policy == DeletionPolicy::Dissolve {
+        let orphan = |spec: &mut PveClusterSpec| {
+            spec.deletion_policy = DeletionPolicy::Orphan;
+            Ok(())
+        };
+        editor.store(&snapshot, orphan).await?;
+    }
+    let hosts: Vec<_> = snapshot.hosts.into_values().collect();
+    delete_objects(client, namespace, std::slice::from_ref(old), &hosts).await
+}
+
+async fn open_named(hosts: &[Destination]) -> anyhow::Result<Vec<Session>> {
+    let mut failures = Failures::default();
+    let mut sessions = Vec::new();
+    for host in hosts {
+        sessions.extend(failures.record(host, Session::open_reinstalled(host, None).await));
+    }
+    failures.require_none("nothing was changed")?;
+    Ok(sessions)
 }

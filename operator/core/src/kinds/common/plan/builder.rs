@@ -315,6 +315,21 @@ impl<'a> PlanBuilder<'a> {
         Ok(())
     }
 
+    /// Like [`Self::start_listed`], beside a QDevice. A rollback leaves the host in the nodelist,
+    /// because the number of nodes must not change while the QDevice votes.
+    pub fn start_beside_qdevice(
+        &mut self,
+        summary: String,
+        id: NodeId,
+        host: HostName,
+    ) -> Result<(), Obstacle> {
+        let back = edit::set_version(&self.document, self.next);
+        let back = conf_text(self.next, &back.map_err(|error| not_editable(&error))?)?;
+        self.next = self.next.next();
+        self.start_or(summary, id, host, Some(back));
+        Ok(())
+    }
+
     fn start_or(&mut self, summary: String, id: NodeId, host: HostName, back: Option<ConfText>) {
         let links = self.config.links();
         let connected = links.into_iter().map(|link| Probe::LinkConnected { link });

@@ -123,8 +123,25 @@ impl Site {
         let run = self.case.judge().next_run();
         self.case.step();
         self.case.maintenance.run = run;
+        self.carry_out_orders();
+    }
+
+    /// Lets a minute pass, in which this node is requested with these options.
+    pub fn minute_with(&mut self, node: Option<&str>, options: Options) {
+        self.case.maintenance.requested = node.map(str::to_owned);
+        self.case.maintenance.options = options;
+        for _ in 0..60 {
+            self.report_guests();
+            self.case.now_secs += 1;
+            self.case.step();
+            self.carry_out_orders();
+        }
+    }
+
+    fn carry_out_orders(&mut self) {
         let held = self.case.maintenance.permission.iter().flat_map(|it| &it.guests.orders);
-        let orders: Vec<Order> = held.chain(&self.run().orders).cloned().collect();
+        let of_run = self.case.maintenance.run.iter().flat_map(|run| &run.orders);
+        let orders: Vec<Order> = held.chain(of_run).cloned().collect();
         for order in orders {
             if self.work(&order.node).result(&order).is_none() {
                 let result = self.perform(&order);
@@ -151,7 +168,12 @@ impl Site {
                 guest.runs |= order.action == Action::Start;
                 guest.node = order.target.clone().unwrap_or_else(|| order.node.clone());
             }
-            Action::Check | Action::CheckPackages | Action::Download | Action::Install => {}
+            Action::Check
+            | Action::CheckPackages
+            | Action::Download
+            | Action::Install
+            | Action::LeaveRules
+            | Action::LeaveSettings => {}
         }
         if !matches!(order.action, Action::Check | Action::CheckPackages | Action::Download) {
             self.log.push(order.description());

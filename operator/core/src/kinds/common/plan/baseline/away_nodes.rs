@@ -15,6 +15,7 @@ use crate::reason::Cause;
 use crate::reason::Obstacle;
 use crate::situation::Situation;
 use crate::situation::desired::{DesiredCluster, DesiredNode};
+use crate::situation::freshness::Freshness;
 use crate::situation::observed::{HostView, ObservedCluster};
 
 /// Whether the host of a node in the spec is declared away and disconnected.
@@ -92,7 +93,8 @@ pub fn remarks(desired: &DesiredCluster, observed: &ObservedCluster) -> Vec<Stri
         Some((&node.host, view, view.declared_away()?))
     });
     let remark = |(host, view, because): (_, &HostView, &str)| {
-        if view.connected {
+        // The heartbeat of a node that has just gone off has not expired yet.
+        if observed.freshness(view) == Freshness::Current {
             format!(
                 "{host} is declared away ({because}) but connected, so it counts as present; \
                  withdraw the declaration with `kubectl pvecm host back {host}`"

@@ -1,0 +1,195 @@
+//! The edits of rules, storages and jobs for a node that leaves permanently.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::references::{OnlyNode, Reference, ReferenceKind, named_nodes, references, remove_node};
+use super::sections::sections;
+
+/// The entries that decide where HA runs a guest.
+pub const HA_PLACEMENT: [ReferenceKind; 2] = [ReferenceKind::HaRule, ReferenceKind::HaGroup];
+
+/// What becomes of an entry that names the node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Chore {
+    /// The node leaves its list of nodes.
+    Unlist,
+    /// The backup job runs on all nodes, so it still finds the guests.
+    Unpin,
+    /// It has no use without the node.
+    Delete,
+}
+
+impl Chore {
+    /// `None` if the entry is left to the administrator, or moves with its guest.
+    pub const fn for_entry(kind: ReferenceKind, names_others: bool) -> Option<Self> {
+        use ReferenceKind::{
+            BackupJob, CephService, HaGroup, HaResource, HaRule, ReplicationJob, Storage,
+        };
+        match kind {
+            Storage | HaRule | HaGroup if names_others => Some(Self::Unlist),
+            Storage | HaRule | ReplicationJob => Some(Self::Delete),
+            BackupJob => Some(Self::Unpin),
+            // Resources refer to a group, so it cannot be deleted.
+            HaGroup | HaResource | CephService => None,
+        }
+    }
+}
+
+/// Each chore with one line for the plan.
+pub fn describe(node: &str, found: &BTreeSet<Reference>) -> Vec<(Chore, String)> {
+    let mut names: BTreeMap<(Chore, ReferenceKind), Vec<&str>> = BTreeMap::new();
+    for Reference { kind, name, names_others } in found {
+        if let Some(chore) = Chore::for_entry(*kind, *names_others) {
+            names.entry((chore, *kind)).or_default().push(name);
+        }
+    }
+    let mut lines = Vec::new();
+    for ((chore, kind), names) in names {
+        let noun =
+            if names.len() == 1 { kind.plural().trim_end_matches('s') } else { kind.plural() };
+        let entries = format!("the {noun} {}", names.join(", "));
+        lines.push((
+            chore,
+            match chore {
+                Chore::Unlist => format!("take {node} out of {entries}"),
+                Chore::Unpin => format!("let {entries} run on all nodes"),
+                Chore::Delete if kind == ReferenceKind::ReplicationJob => {
+                    format!("delete {entries}, unless two other nodes carry the replication on")
+                }
+                Chore::Delete => format!("delete {entries}, which only {node} can use"),
+            },
+        ));
+    }
+    lines
+}
+
+/// Does the chores in one file, and keeps every other byte. `owners` has the node of each guest.
+pub fn apply(
+    kind: ReferenceKind,
+    text: &str,
+    node: &str,
+    owners: &BTreeMap<u32, String>,
+) -> Result<String, OnlyNode> {
+    let found = references(kind, text, node);
+    let with = |chore| -> BTreeSet<&str> {
+        let those =
+            found.iter().filter(|it| Chore::for_entry(kind, it.names_others) == Some(chore));
+        those.map(|it| it.name.as_str()).collect()
+    };
+    let mut deleted = with(Chore::Delete);
+    let mut unpinned = with(Chore::Unpin);
+    let key = if kind == ReferenceKind::ReplicationJob {
+        // Proxmox VE records the source again at the next run.
+        unpinned.extend(deleted.extract_if(.., |job| has_other_ends(text, job, node, owners)));
+        "source"
+    } else {
+        // An entry may name the node only under an unknown key.
+        deleted.retain(|entry| {
+            let nodes = named_nodes(kind, text).filter(|(_, section)| section == entry);
+            nodes.map(|(name, _)| name).collect::<BTreeSet<_>>() == BTreeSet::from([node])
+        });
+        "node"
+    };
+    let unlisted = remove_node(kind, text, node, &with(Chore::Unlist))?;
+    let kept = lines_by_section(&unlisted).filter(|(section, line)| {
+        let is_pin = unpinned.contains(section) && line.split_whitespace().eq([key, node]);
+        !is_pin && !deleted.contains(section)
+    });
+    Ok(kept.map(|(_, line)| line).collect())
+}
+
+/// Whether the guest of a replication job is on one remaining node, and its target is another.
+fn has_other_ends(text: &str, job: &str, node: &str, owners: &BTreeMap<u32, String>) -> bool {
+    let target = sections(text).find(|it| it.name == job).and_then(|it| it.value("target"));
+    let guest = job.split('-').next().and_then(|id| id.parse().ok());
+    match (guest.and_then(|id| owners.get(&id)), target) {
+        (Some(owner), Some(target)) => owner != target && owner != node && target != node,
+        _ => false,
+    }
+}
+
+/// The requested state of each guest in ha/resources.cfg.
+pub fn ha_states(resources: &str) -> BTreeMap<u32, String> {
+    let mut states = BTreeMap::new();
+    for section in sections(resources) {
+        let state = section.value("state").unwrap_or("started").to_owned();
+        states.extend(section.name.parse().ok().map(|id| (id, state)));
+    }
+    states
+}
+
+/// ha/resources.cfg with these requested states.
+pub fn with_ha_states(resources: &str, states: &BTreeMap<u32, String>) -> String {
+    let mut edited = String::new();
+    for (section, line) in lines_by_section(resources) {
+        match section.parse().ok().and_then(|id: u32| states.get(&id)) {
+            Some(state) if header(line).is_some() => {
+                edited += &format!("{}\n\tstate {state}\n", line.trim_end());
+            }
+            Some(_) if line.split_whitespace().next() == Some("state") => {}
+            Some(_) | None => edited += line,
+        }
+    }
+    edited
+}
+
+/// Each line with the name of its section. A comment belongs to none.
+fn lines_by_section(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    let mut section = "";
+    text.split_inclusive('\n').map(move |line| {
+        if line.starts_with('#') {
+            return ("", line);
+        }
+        section = header(line).unwrap_or(section);
+        (section, line)
+    })
+}
+
+fn header(line: &str) -> Option<&str> {
+    let (_, name) = line.split_once(':').filter(|_| !line.starts_with(char::is_whitespace))?;
+    Some(name.trim())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn without_n2(kind: ReferenceKind, text: &str) -> String {
+        let owners = [(100, "n1".to_owned()), (101, "n3".to_owned())].into();
+        apply(kind, text, "n2", &owners).unwrap()
+    }
+
+    #[test]
+    fn a_node_leaves_its_lists_and_an_entry_of_its_own_goes_with_it() {
+        let other = "dir: odd\n\tnodes n1\n\tspare-nodes n2\n\n# dir: own\n";
+        let storages = format!("dir: own\n\tnodes n2\n\n{other}nfs: nas\n\tnodes n1,n2\n");
+        let expected = format!("{other}nfs: nas\n\tnodes n1\n");
+        assert_eq!(without_n2(ReferenceKind::Storage, &storages), expected);
+        let group = "group: own\n\tnodes n2\n";
+        assert_eq!(without_n2(ReferenceKind::HaGroup, group), group);
+    }
+
+    #[test]
+    fn a_backup_job_stays_and_follows_the_guests() {
+        let jobs = "vzdump: a\n\tnode n2\n\tvmid 100\n\nvzdump: b\n\tnode n1\n";
+        assert_eq!(without_n2(ReferenceKind::BackupJob, jobs), jobs.replace("\tnode n2\n", ""));
+    }
+
+    #[test]
+    fn only_a_replication_between_two_other_nodes_stays() {
+        let jobs = "local: 100-0\n\ttarget n1\n\tsource n2\n\nlocal: 100-1\n\ttarget n2\n\n\
+                    local: 102-0\n\ttarget n1\n\tsource n2\n\nlocal: 101-0\n\ttarget n1\n\tsource n2\n";
+        assert_eq!(without_n2(ReferenceKind::ReplicationJob, jobs), "local: 101-0\n\ttarget n1\n");
+    }
+
+    #[test]
+    fn a_requested_state_is_replaced_and_given_back() {
+        let resources = "vm: 100\n\tcomment a: b\n\nct: 101\n\tstate disabled\n";
+        let before = ha_states(resources);
+        let ignored = before.keys().map(|id| (*id, "ignored".to_owned())).collect();
+        let meanwhile = with_ha_states(resources, &ignored);
+        assert_eq!(ha_states(&meanwhile), ignored);
+        let after = with_ha_states(&meanwhile, &before);
+        assert_eq!(after, resources.replace("100\n", "100\n\tstate started\n"));
+    }
+}
