@@ -14,7 +14,7 @@ use crate::support::{
     wait_ready, wait_stalled, wait_stalled_with, with_links,
 };
 
-const GUIDE: &str = include_str!("../../../operator/docs/guides/ha.md");
+const GUIDE: &str = include_str!("../../../operator/docs/guides/apply.md");
 const SOON: Duration = Duration::from_secs(60);
 /// The time until HA must be re-armed: the agents' delay after the last stage, plus the time for
 /// the command and the HA stand-in.
