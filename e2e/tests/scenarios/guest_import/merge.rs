@@ -1,4 +1,4 @@
-//! Two clusters are merged node by node, as guides/merge.md describes.
+//! Two clusters are merged node by node, as guides/add-node.md describes.
 
 use anyhow::{Result, ensure};
 use pvecm_e2e::judge::remember_guests;
