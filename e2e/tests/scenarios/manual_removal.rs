@@ -19,7 +19,7 @@ use crate::support::{
 
 const LONG: Duration = Duration::from_secs(60);
 const GUEST: &str = "/etc/pve/nodes/n3/qemu-server/100.conf";
-const GUIDE: &str = include_str!("../../../operator/docs/guides/database-backup.md");
+const GUIDE: &str = include_str!("../../../operator/docs/guides/file-history.md");
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::support::script_under;
 
-const GUIDE: &str = include_str!("../../../../operator/docs/guides/database-backup.md");
+const GUIDE: &str = include_str!("../../../../operator/docs/guides/file-history.md");
 
 /// The guests stay in the write-ahead log, as they do if pmxcfs was killed.
 const BACKUP: &str = "\
