@@ -3205,14 +3205,15 @@ spec:
                               minimum: 1
                               type: integer
                             method:
-                              description: '`Live` or `LiveWithDisks`: it migrates.
-                                `Restart`: it restarts on the target. `Shutdown`:
-                                it stays, and is started after a reboot. `ShutdownByHa`:
-                                HA does that.'
+                              description: '`Live`, `LiveWithDisks` or `Offline`:
+                                it migrates. `Restart`: it restarts on the target.
+                                `Shutdown`: it stays, and is started after a reboot.
+                                `ShutdownByHa`: HA does that.'
                               enum:
                               - Live
                               - LiveWithDisks
                               - Restart
+                              - Offline
                               - Shutdown
                               - ShutdownByHa
                               type: string
@@ -3237,7 +3238,9 @@ spec:
                               description: '`Check`: look for what speaks against
                                 a reboot. `CheckPackages`: also update the lists of
                                 packages. `Download` and `Install`: the upgrade. `Reboot`.
-                                `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                                `Migrate`, `MigrateWithDisks` and `Start`: of a guest.
+                                `LeaveRules` and `LeaveSettings`: the edits before
+                                the node''s removal.'
                               enum:
                               - Check
                               - CheckPackages
@@ -3247,6 +3250,8 @@ spec:
                               - Migrate
                               - MigrateWithDisks
                               - Start
+                              - LeaveRules
+                              - LeaveSettings
                               type: string
                             bootId:
                               description: 'For `Reboot`: the boot that it ends.'
@@ -3395,7 +3400,8 @@ spec:
                           description: '`Check`: look for what speaks against a reboot.
                             `CheckPackages`: also update the lists of packages. `Download`
                             and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks`
-                            and `Start`: of a guest.'
+                            and `Start`: of a guest. `LeaveRules` and `LeaveSettings`:
+                            the edits before the node''s removal.'
                           enum:
                           - Check
                           - CheckPackages
@@ -3405,6 +3411,8 @@ spec:
                           - Migrate
                           - MigrateWithDisks
                           - Start
+                          - LeaveRules
+                          - LeaveSettings
                           type: string
                         bootId:
                           description: 'For `Reboot`: the boot that it ends.'
@@ -3831,6 +3839,59 @@ spec:
                       maxLength: 64
                       nullable: true
                       type: string
+                    recentEdits:
+                      description: The edits of related files in the 15 minutes before
+                        it began, the newest first. They need not be its cause. The
+                        history does not keep them.
+                      items:
+                        description: One edit of a file in /etc/pve, from a host's
+                          file history.
+                        properties:
+                          change:
+                            description: '`created`, `changed`, `deleted` or `restored`.'
+                            maxLength: 16
+                            type: string
+                          digest:
+                            description: For corosync.conf, the SHA-256 of the new
+                              file.
+                            maxLength: 64
+                            minLength: 64
+                            nullable: true
+                            type: string
+                          keys:
+                            description: The keys or entries that it has changed.
+                              Those of corosync.conf have their values.
+                            items:
+                              maxLength: 128
+                              type: string
+                            maxItems: 8
+                            type: array
+                          node:
+                            description: The node on which the file was written.
+                            maxLength: 64
+                            nullable: true
+                            type: string
+                          path:
+                            description: The file's path below /etc/pve.
+                            maxLength: 128
+                            type: string
+                          time:
+                            description: The time of the edit.
+                            format: date-time
+                            type: string
+                          undo:
+                            description: How to take it back. Commands are between
+                              backticks.
+                            maxLength: 512
+                            type: string
+                        required:
+                        - change
+                        - path
+                        - time
+                        - undo
+                        type: object
+                      maxItems: 3
+                      type: array
                     severity:
                       description: '`Critical`: the cluster has no quorum because
                         of it, or has a split brain. `Warning`: something does not
@@ -3976,6 +4037,59 @@ spec:
                       maxLength: 64
                       nullable: true
                       type: string
+                    recentEdits:
+                      description: The edits of related files in the 15 minutes before
+                        it began, the newest first. They need not be its cause. The
+                        history does not keep them.
+                      items:
+                        description: One edit of a file in /etc/pve, from a host's
+                          file history.
+                        properties:
+                          change:
+                            description: '`created`, `changed`, `deleted` or `restored`.'
+                            maxLength: 16
+                            type: string
+                          digest:
+                            description: For corosync.conf, the SHA-256 of the new
+                              file.
+                            maxLength: 64
+                            minLength: 64
+                            nullable: true
+                            type: string
+                          keys:
+                            description: The keys or entries that it has changed.
+                              Those of corosync.conf have their values.
+                            items:
+                              maxLength: 128
+                              type: string
+                            maxItems: 8
+                            type: array
+                          node:
+                            description: The node on which the file was written.
+                            maxLength: 64
+                            nullable: true
+                            type: string
+                          path:
+                            description: The file's path below /etc/pve.
+                            maxLength: 128
+                            type: string
+                          time:
+                            description: The time of the edit.
+                            format: date-time
+                            type: string
+                          undo:
+                            description: How to take it back. Commands are between
+                              backticks.
+                            maxLength: 512
+                            type: string
+                        required:
+                        - change
+                        - path
+                        - time
+                        - undo
+                        type: object
+                      maxItems: 3
+                      type: array
                     severity:
                       description: '`Critical`: the cluster has no quorum because
                         of it, or has a split brain. `Warning`: something does not
@@ -4876,7 +4990,9 @@ spec:
                               description: '`Check`: look for what speaks against
                                 a reboot. `CheckPackages`: also update the lists of
                                 packages. `Download` and `Install`: the upgrade. `Reboot`.
-                                `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                                `Migrate`, `MigrateWithDisks` and `Start`: of a guest.
+                                `LeaveRules` and `LeaveSettings`: the edits before
+                                the node''s removal.'
                               enum:
                               - Check
                               - CheckPackages
@@ -4886,6 +5002,8 @@ spec:
                               - Migrate
                               - MigrateWithDisks
                               - Start
+                              - LeaveRules
+                              - LeaveSettings
                               type: string
                             bootId:
                               description: 'For `Reboot`: the boot that it ends.'
@@ -5204,6 +5322,60 @@ spec:
                               maxLength: 64
                               nullable: true
                               type: string
+                            recentEdits:
+                              description: The edits of related files in the 15 minutes
+                                before it began, the newest first. They need not be
+                                its cause. The history does not keep them.
+                              items:
+                                description: One edit of a file in /etc/pve, from
+                                  a host's file history.
+                                properties:
+                                  change:
+                                    description: '`created`, `changed`, `deleted`
+                                      or `restored`.'
+                                    maxLength: 16
+                                    type: string
+                                  digest:
+                                    description: For corosync.conf, the SHA-256 of
+                                      the new file.
+                                    maxLength: 64
+                                    minLength: 64
+                                    nullable: true
+                                    type: string
+                                  keys:
+                                    description: The keys or entries that it has changed.
+                                      Those of corosync.conf have their values.
+                                    items:
+                                      maxLength: 128
+                                      type: string
+                                    maxItems: 8
+                                    type: array
+                                  node:
+                                    description: The node on which the file was written.
+                                    maxLength: 64
+                                    nullable: true
+                                    type: string
+                                  path:
+                                    description: The file's path below /etc/pve.
+                                    maxLength: 128
+                                    type: string
+                                  time:
+                                    description: The time of the edit.
+                                    format: date-time
+                                    type: string
+                                  undo:
+                                    description: How to take it back. Commands are
+                                      between backticks.
+                                    maxLength: 512
+                                    type: string
+                                required:
+                                - change
+                                - path
+                                - time
+                                - undo
+                                type: object
+                              maxItems: 3
+                              type: array
                             severity:
                               description: '`Critical`: the cluster has no quorum
                                 because of it, or has a split brain. `Warning`: something
@@ -5968,6 +6140,62 @@ spec:
                     required:
                     - version
                     type: object
+                  earlierConfig:
+                    description: corosync.conf before the last of those edits that
+                      has changed it. Absent if it is too long.
+                    maxLength: 16384
+                    nullable: true
+                    type: string
+                  fileEdits:
+                    description: The last edits of the cluster's settings in this
+                      host's file history, the newest first.
+                    items:
+                      description: One edit of a file in /etc/pve, from a host's file
+                        history.
+                      properties:
+                        change:
+                          description: '`created`, `changed`, `deleted` or `restored`.'
+                          maxLength: 16
+                          type: string
+                        digest:
+                          description: For corosync.conf, the SHA-256 of the new file.
+                          maxLength: 64
+                          minLength: 64
+                          nullable: true
+                          type: string
+                        keys:
+                          description: The keys or entries that it has changed. Those
+                            of corosync.conf have their values.
+                          items:
+                            maxLength: 128
+                            type: string
+                          maxItems: 8
+                          type: array
+                        node:
+                          description: The node on which the file was written.
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                        path:
+                          description: The file's path below /etc/pve.
+                          maxLength: 128
+                          type: string
+                        time:
+                          description: The time of the edit.
+                          format: date-time
+                          type: string
+                        undo:
+                          description: How to take it back. Commands are between backticks.
+                          maxLength: 512
+                          type: string
+                      required:
+                      - change
+                      - path
+                      - time
+                      - undo
+                      type: object
+                    maxItems: 12
+                    type: array
                   findings:
                     description: What the agent finds wrong at this moment. The `PveCluster`
                       lists the findings that last, and that no other problem explains.
@@ -6025,6 +6253,59 @@ spec:
                           maxLength: 64
                           nullable: true
                           type: string
+                        recentEdits:
+                          description: The edits of related files in the 15 minutes
+                            before it began, the newest first. They need not be its
+                            cause. The history does not keep them.
+                          items:
+                            description: One edit of a file in /etc/pve, from a host's
+                              file history.
+                            properties:
+                              change:
+                                description: '`created`, `changed`, `deleted` or `restored`.'
+                                maxLength: 16
+                                type: string
+                              digest:
+                                description: For corosync.conf, the SHA-256 of the
+                                  new file.
+                                maxLength: 64
+                                minLength: 64
+                                nullable: true
+                                type: string
+                              keys:
+                                description: The keys or entries that it has changed.
+                                  Those of corosync.conf have their values.
+                                items:
+                                  maxLength: 128
+                                  type: string
+                                maxItems: 8
+                                type: array
+                              node:
+                                description: The node on which the file was written.
+                                maxLength: 64
+                                nullable: true
+                                type: string
+                              path:
+                                description: The file's path below /etc/pve.
+                                maxLength: 128
+                                type: string
+                              time:
+                                description: The time of the edit.
+                                format: date-time
+                                type: string
+                              undo:
+                                description: How to take it back. Commands are between
+                                  backticks.
+                                maxLength: 512
+                                type: string
+                            required:
+                            - change
+                            - path
+                            - time
+                            - undo
+                            type: object
+                          maxItems: 3
+                          type: array
                         severity:
                           description: '`Critical`: the cluster has no quorum because
                             of it, or has a split brain. `Warning`: something does
@@ -6133,7 +6414,7 @@ spec:
                           type: integer
                         kind:
                           description: '`Created`, `Changed`, `Moved` to another node,
-                            `Deleted`, or `Restored` after a deletion.'
+                            `Deleted`, or `Restored` from the history.'
                           enum:
                           - Created
                           - Changed
@@ -6297,6 +6578,29 @@ spec:
                               description: The node's name.
                               maxLength: 64
                               type: string
+                            names:
+                              description: The names of its guests. A host reports
+                                at most 512.
+                              items:
+                                description: The name of a guest.
+                                properties:
+                                  id:
+                                    description: The guest's ID.
+                                    format: int32
+                                    maximum: 2147483647
+                                    minimum: 1
+                                    type: integer
+                                  name:
+                                    description: The name of a virtual machine, or
+                                      the host name of a container.
+                                    maxLength: 63
+                                    type: string
+                                required:
+                                - id
+                                - name
+                                type: object
+                              maxItems: 512
+                              type: array
                             needs:
                               description: What limits the nodes on which they start.
                               items:

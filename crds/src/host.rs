@@ -28,7 +28,7 @@ pub use guest_changes::{GuestChange, GuestChangeKind, GuestRestore};
 pub use guest_import::{
     CatalogDefinition, CatalogGuests, HostCatalog, HostStorage, PendingImport, StorageScope,
 };
-pub use guest_table::{GuestNeed, HaStanding, HostGuestTable, NeedKind, NodeGuests};
+pub use guest_table::{GuestName, GuestNeed, HaStanding, HostGuestTable, NeedKind, NodeGuests};
 pub use ha::{DisarmObstacle, HaState, HostHa};
 pub use health::{
     DaemonWarning, GuestWritten, HostHealth, HostInterface, HostNotifications, HostTrials,

@@ -10,6 +10,8 @@ pub use pvecm_core::health::Severity;
 use pvecm_core::health::last_boot::LISTED_SECS;
 use serde::{Deserialize, Serialize};
 
+use crate::file_edit::FileEdit;
+
 /// Something that is wrong, with one next step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
@@ -61,6 +63,11 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub steps: Vec<ProblemStep>,
+    /// The edits of related files in the 15 minutes before it began, the newest first. They need not be
+    /// its cause. The history does not keep them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 3))]
+    pub recent_edits: Vec<FileEdit>,
     /// When the operator first saw it. Absent in a host's status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Time>,

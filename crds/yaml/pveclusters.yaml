@@ -1243,11 +1243,12 @@ spec:
                               minimum: 1.0
                               type: integer
                             method:
-                              description: '`Live` or `LiveWithDisks`: it migrates. `Restart`: it restarts on the target. `Shutdown`: it stays, and is started after a reboot. `ShutdownByHa`: HA does that.'
+                              description: '`Live`, `LiveWithDisks` or `Offline`: it migrates. `Restart`: it restarts on the target. `Shutdown`: it stays, and is started after a reboot. `ShutdownByHa`: HA does that.'
                               enum:
                               - Live
                               - LiveWithDisks
                               - Restart
+                              - Offline
                               - Shutdown
                               - ShutdownByHa
                               type: string
@@ -1268,7 +1269,7 @@ spec:
                           description: One action on one node. The agent carries out each ID once per boot.
                           properties:
                             action:
-                              description: '`Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                              description: '`Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and `Start`: of a guest. `LeaveRules` and `LeaveSettings`: the edits before the node''s removal.'
                               enum:
                               - Check
                               - CheckPackages
@@ -1278,6 +1279,8 @@ spec:
                               - Migrate
                               - MigrateWithDisks
                               - Start
+                              - LeaveRules
+                              - LeaveSettings
                               type: string
                             bootId:
                               description: 'For `Reboot`: the boot that it ends.'
@@ -1409,7 +1412,7 @@ spec:
                       description: One action on one node. The agent carries out each ID once per boot.
                       properties:
                         action:
-                          description: '`Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                          description: '`Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and `Start`: of a guest. `LeaveRules` and `LeaveSettings`: the edits before the node''s removal.'
                           enum:
                           - Check
                           - CheckPackages
@@ -1419,6 +1422,8 @@ spec:
                           - Migrate
                           - MigrateWithDisks
                           - Start
+                          - LeaveRules
+                          - LeaveSettings
                           type: string
                         bootId:
                           description: 'For `Reboot`: the boot that it ends.'
@@ -1805,6 +1810,53 @@ spec:
                       maxLength: 64
                       nullable: true
                       type: string
+                    recentEdits:
+                      description: The edits of related files in the 15 minutes before it began, the newest first. They need not be its cause. The history does not keep them.
+                      items:
+                        description: One edit of a file in /etc/pve, from a host's file history.
+                        properties:
+                          change:
+                            description: '`created`, `changed`, `deleted` or `restored`.'
+                            maxLength: 16
+                            type: string
+                          digest:
+                            description: For corosync.conf, the SHA-256 of the new file.
+                            maxLength: 64
+                            minLength: 64
+                            nullable: true
+                            type: string
+                          keys:
+                            description: The keys or entries that it has changed. Those of corosync.conf have their values.
+                            items:
+                              maxLength: 128
+                              type: string
+                            maxItems: 8
+                            type: array
+                          node:
+                            description: The node on which the file was written.
+                            maxLength: 64
+                            nullable: true
+                            type: string
+                          path:
+                            description: The file's path below /etc/pve.
+                            maxLength: 128
+                            type: string
+                          time:
+                            description: The time of the edit.
+                            format: date-time
+                            type: string
+                          undo:
+                            description: How to take it back. Commands are between backticks.
+                            maxLength: 512
+                            type: string
+                        required:
+                        - change
+                        - path
+                        - time
+                        - undo
+                        type: object
+                      maxItems: 3
+                      type: array
                     severity:
                       description: '`Critical`: the cluster has no quorum because of it, or has a split brain. `Warning`: something does not work. `Risk`: everything works, but fewer failures are survived.'
                       enum:
@@ -1935,6 +1987,53 @@ spec:
                       maxLength: 64
                       nullable: true
                       type: string
+                    recentEdits:
+                      description: The edits of related files in the 15 minutes before it began, the newest first. They need not be its cause. The history does not keep them.
+                      items:
+                        description: One edit of a file in /etc/pve, from a host's file history.
+                        properties:
+                          change:
+                            description: '`created`, `changed`, `deleted` or `restored`.'
+                            maxLength: 16
+                            type: string
+                          digest:
+                            description: For corosync.conf, the SHA-256 of the new file.
+                            maxLength: 64
+                            minLength: 64
+                            nullable: true
+                            type: string
+                          keys:
+                            description: The keys or entries that it has changed. Those of corosync.conf have their values.
+                            items:
+                              maxLength: 128
+                              type: string
+                            maxItems: 8
+                            type: array
+                          node:
+                            description: The node on which the file was written.
+                            maxLength: 64
+                            nullable: true
+                            type: string
+                          path:
+                            description: The file's path below /etc/pve.
+                            maxLength: 128
+                            type: string
+                          time:
+                            description: The time of the edit.
+                            format: date-time
+                            type: string
+                          undo:
+                            description: How to take it back. Commands are between backticks.
+                            maxLength: 512
+                            type: string
+                        required:
+                        - change
+                        - path
+                        - time
+                        - undo
+                        type: object
+                      maxItems: 3
+                      type: array
                     severity:
                       description: '`Critical`: the cluster has no quorum because of it, or has a split brain. `Warning`: something does not work. `Risk`: everything works, but fewer failures are survived.'
                       enum:

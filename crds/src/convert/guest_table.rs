@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use pvecm_core::pve::guest_needs::{self as core, GuestReport, Need};
 use pvecm_core::pve::ha::Standing;
 
-use crate::host::{GuestNeed, HaStanding, HostGuestTable, NodeGuests};
+use crate::host::{GuestName, GuestNeed, HaStanding, HostGuestTable, NodeGuests};
 
 pub(super) fn ids_to_core(ids: &[i32]) -> BTreeSet<u32> {
     ids.iter().filter_map(|id| u32::try_from(*id).ok()).collect()
@@ -20,9 +20,11 @@ pub(super) fn guest_report(table: &HostGuestTable) -> GuestReport {
         let need = Need { kind: *kind, name: name.clone(), nodes: nodes.clone() };
         (need, ids_to_core(guests))
     };
+    let name = |it: &GuestName| Some((it.id.try_into().ok()?, it.name.clone()));
     let node = |node: &NodeGuests| {
         let guests = core::NodeGuests {
             guests: ids_to_core(&node.guests),
+            names: node.names.iter().filter_map(name).collect(),
             containers: ids_to_core(&node.containers),
             started_at_boot: ids_to_core(&node.started_at_boot),
             started_by_ha: ids_to_core(&node.started_by_ha),
@@ -72,9 +74,13 @@ impl From<&GuestReport> for HostGuestTable {
             nodes: need.nodes.clone(),
             guests: ids_from_core(guests),
         };
+        let named = |(id, name): (&u32, &String)| {
+            Some(GuestName { id: (*id).try_into().ok()?, name: name.clone() })
+        };
         let node = |(name, node): (&String, &core::NodeGuests)| NodeGuests {
             name: name.clone(),
             guests: ids_from_core(&node.guests),
+            names: node.names.iter().filter_map(named).collect(),
             containers: ids_from_core(&node.containers),
             started_at_boot: ids_from_core(&node.started_at_boot),
             started_by_ha: ids_from_core(&node.started_by_ha),

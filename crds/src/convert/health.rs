@@ -40,6 +40,7 @@ impl From<&health::Problem> for Problem {
             component: component.map(|text| short(&text, 256)),
             headline: short(&problem.headline, 256),
             evidence: crate::limited(&problem.evidence),
+            recent_edits: Vec::new(),
             timeline: problem.timeline.iter().take(20).map(entry).collect(),
             local_time: problem.local_time.as_ref().map(|time| short(time, 64)),
             next: crate::limited(&problem.next),

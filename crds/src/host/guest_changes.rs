@@ -21,7 +21,7 @@ pub struct GuestChange {
     pub node: String,
     /// The time of the change.
     pub time: Time,
-    /// `Created`, `Changed`, `Moved` to another node, `Deleted`, or `Restored` after a deletion.
+    /// `Created`, `Changed`, `Moved` to another node, `Deleted`, or `Restored` from the history.
     pub kind: GuestChangeKind,
     /// The names of the changed settings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

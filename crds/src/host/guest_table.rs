@@ -57,6 +57,10 @@ pub struct NodeGuests {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
     pub guests: Vec<i32>,
+    /// The names of its guests. A host reports at most 512.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 512))]
+    pub names: Vec<GuestName>,
     /// Those that are containers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096), inner(range(min = 1, max = 2_147_483_647_i64)))]
@@ -77,6 +81,17 @@ pub struct NodeGuests {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub needs: Vec<GuestNeed>,
+}
+
+/// The name of a guest.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, KubeSchema)]
+pub struct GuestName {
+    /// The guest's ID.
+    #[schemars(range(min = 1, max = 2_147_483_647_i64))]
+    pub id: i32,
+    /// The name of a virtual machine, or the host name of a container.
+    #[schemars(length(max = 63))]
+    pub name: String,
 }
 
 /// Something that limits the nodes on which guests start.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::guest_changes::GuestChange;
 use super::lost_writes::{IdleDatabase, LostWrite};
+use crate::file_edit::FileEdit;
 use crate::problem::{AcceptedProblem, Problem};
 
 /// The results of the agent's own checks.
@@ -97,6 +98,14 @@ pub struct HostHealth {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub guest_changes: Vec<GuestChange>,
+    /// The last edits of the cluster's settings in this host's file history, the newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 12))]
+    pub file_edits: Vec<FileEdit>,
+    /// corosync.conf before the last of those edits that has changed it. Absent if it is too long.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 16_384))]
+    pub earlier_config: Option<String>,
     /// When the host has booted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub booted_at: Option<Time>,

@@ -209,7 +209,7 @@ impl Site {
         let mut expected = vec![ON_SHARED_STORAGE];
         expected.extend((event != Event::Gone).then_some(ON_LOCAL_DISK));
         expected.extend(self.has_ha.then_some(UNDER_HA));
-        wait_until(SOON, "each guest to run once", || {
+        wait_until(SOON / 2, "each guest to run once", || {
             let running = members.iter().map(|name| self.running_on(name).unwrap_or_default());
             let running = running.collect::<Vec<_>>().join(" ");
             let mut ids: Vec<u32> = running.split_whitespace().flat_map(str::parse).collect();

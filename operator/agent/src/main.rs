@@ -9,7 +9,8 @@ fn main() -> ExitCode {
     abort_on_panic();
     pvecmctl::terminal::measure();
     pvecm_agent::commands::cli::Cli::parse().run().unwrap_or_else(|error| {
-        eprintln!("error: {error:#}");
+        let prefix = if error.is::<pvecm_agent::commands::Declined>() { "" } else { "error: " };
+        eprintln!("{prefix}{error:#}");
         ExitCode::FAILURE
     })
 }

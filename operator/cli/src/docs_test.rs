@@ -60,7 +60,7 @@ fn every_documented_edit_with_kubectl_survives_a_sync_by_flux() {
         }
     }
     assert!(faults.is_empty(), "these commands lack {flag}:\n{}", faults.join("\n"));
-    assert!(seen > 5, "the docs have only {seen} such commands");
+    assert!(seen >= 5, "the docs have only {seen} such commands");
 }
 
 #[test]

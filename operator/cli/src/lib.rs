@@ -59,7 +59,8 @@ fn parse(words: impl IntoIterator<Item: Into<OsString> + Clone>) -> Result<cli::
 /// Prints a usage error, or the help or version that clap also returns as an error.
 fn usage(error: clap::Error) -> anyhow::Result<Verdict> {
     // clap quotes a wrong argument verbatim, so the message comes from the escaped arguments.
-    let words = std::env::args_os().map(|word| output::escape::line(&word.to_string_lossy()));
+    let words = std::env::args_os()
+        .map(|word| pvecm_core::ids::text::escape::line(&word.to_string_lossy()));
     let words: Vec<_> = words.collect();
     let error = parse(&words).err().unwrap_or(error);
     let unknown = error.get(ContextKind::InvalidSubcommand).map(ToString::to_string);

@@ -1,4 +1,7 @@
-//! Validated types for names, IDs, counters and digests.
+//! Validated types for names, IDs, counters and digests. [`text`] handles names that nothing has
+//! validated.
+
+pub mod text;
 
 use std::fmt;
 use std::str::FromStr;

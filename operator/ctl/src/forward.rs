@@ -10,6 +10,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use anyhow::{Context as _, Result, bail};
+use pvecm_core::ids::text::shell;
 use pvecm_core::node::succession::REPLACEMENT_STEPS;
 use tempfile::NamedTempFile;
 
@@ -49,7 +50,7 @@ pub(crate) fn is_forwarded() -> bool {
 pub(crate) fn run(server: &Server, words: &[OsString]) -> Result<ExitCode> {
     let texts: Vec<_> = words.iter().map(|word| word.to_string_lossy()).collect();
     let texts: Vec<&str> = texts.iter().map(AsRef::as_ref).collect();
-    let typed = shlex::try_join(texts.iter().copied())?;
+    let typed = shell::line(&texts);
     let (node, address) = reachable_node(server, &texts, &typed)?;
     let there = format!("Log in to {node}, which has the server, and run `pvecmctl {typed}`");
     let terminals = (stdin().is_terminal(), stdout().is_terminal());
@@ -62,7 +63,8 @@ pub(crate) fn run(server: &Server, words: &[OsString]) -> Result<ExitCode> {
     if let Some(file) = local_file(checked) {
         bail!(
             "the command runs on {node}, which cannot read this node's {file}. Pass `-` and add \
-             `< {file}`, or copy the file to {node} and run the command there"
+             `< {}`, or copy the file to {node} and run the command there",
+            shell::word(file)
         );
     }
     let has_terminal = terminals == (true, true);
@@ -107,8 +109,8 @@ fn reachable_node<'a>(
             );
         }
         bail!(
-            "the server{node} at {host} does not answer. `pvecmctl doctor` and `pvecmctl files log` \
-             work without it. {REPLACEMENT_STEPS}"
+            "the server{node} at {host} does not answer. Run `pvecmctl doctor`, which works \
+             without it, and names recent edits of the firewall. {REPLACEMENT_STEPS}"
         );
     }
     let Some((node, address)) = &server.node else {

@@ -10,6 +10,7 @@ mod local;
 mod location;
 pub mod sheet_file;
 pub mod terminal;
+pub mod time;
 
 use std::ffi::OsString;
 use std::io::{self, Write as _};
@@ -17,6 +18,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
+use pvecm_core::ids::text::shell;
 
 use crate::commands::Target;
 use crate::location::Location;
@@ -52,7 +54,7 @@ fn run(words: &[OsString]) -> Result<ExitCode> {
             None => return start(words),
         },
         [first, rest @ ..] if let Some(meant) = commands::ending_with(first) => {
-            let line = shlex::try_join(meant.split(' ').chain(rest.iter().copied()))?;
+            let line = shell::line(meant.split(' ').chain(rest.iter().copied()));
             bail!("there is no command `{first}`; did you mean `pvecmctl {line}`?")
         }
         _ => return start(words),

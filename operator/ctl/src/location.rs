@@ -7,6 +7,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{Context as _, Result, bail};
+use pvecm_core::ids::text::decode;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_crds::bootstrap::{
     BOOTSTRAP_PATH, Bootstrap, SERVER_ADDRESSES_PATH, SERVER_RETIRED_PATH,
@@ -48,7 +49,7 @@ impl Location {
         if path(SERVER_PROGRAM).exists() && !path(SERVER_RETIRED_PATH).exists() {
             return Ok(Self::Here);
         }
-        let text = match fs::read_to_string(path(BOOTSTRAP_PATH)) {
+        let bytes = match fs::read(path(BOOTSTRAP_PATH)) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Self::Nowhere),
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
                 bail!("run this command as root")
@@ -56,7 +57,7 @@ impl Location {
             read => read.with_context(|| format!("cannot read {BOOTSTRAP_PATH}"))?,
         };
         // The parser's error could quote the token.
-        let Ok(bootstrap) = serde_yaml::from_str::<Bootstrap>(&text) else {
+        let Ok(bootstrap) = serde_yaml::from_str::<Bootstrap>(&decode(&bytes)) else {
             bail!("{BOOTSTRAP_PATH} is damaged; run `pvecmctl doctor`");
         };
         let read = |file: &str| fs::read(path(file)).unwrap_or_default();

@@ -591,7 +591,7 @@ spec:
                           description: One action on one node. The agent carries out each ID once per boot.
                           properties:
                             action:
-                              description: '`Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and `Start`: of a guest.'
+                              description: '`Check`: look for what speaks against a reboot. `CheckPackages`: also update the lists of packages. `Download` and `Install`: the upgrade. `Reboot`. `Migrate`, `MigrateWithDisks` and `Start`: of a guest. `LeaveRules` and `LeaveSettings`: the edits before the node''s removal.'
                               enum:
                               - Check
                               - CheckPackages
@@ -601,6 +601,8 @@ spec:
                               - Migrate
                               - MigrateWithDisks
                               - Start
+                              - LeaveRules
+                              - LeaveSettings
                               type: string
                             bootId:
                               description: 'For `Reboot`: the boot that it ends.'
@@ -889,6 +891,53 @@ spec:
                               maxLength: 64
                               nullable: true
                               type: string
+                            recentEdits:
+                              description: The edits of related files in the 15 minutes before it began, the newest first. They need not be its cause. The history does not keep them.
+                              items:
+                                description: One edit of a file in /etc/pve, from a host's file history.
+                                properties:
+                                  change:
+                                    description: '`created`, `changed`, `deleted` or `restored`.'
+                                    maxLength: 16
+                                    type: string
+                                  digest:
+                                    description: For corosync.conf, the SHA-256 of the new file.
+                                    maxLength: 64
+                                    minLength: 64
+                                    nullable: true
+                                    type: string
+                                  keys:
+                                    description: The keys or entries that it has changed. Those of corosync.conf have their values.
+                                    items:
+                                      maxLength: 128
+                                      type: string
+                                    maxItems: 8
+                                    type: array
+                                  node:
+                                    description: The node on which the file was written.
+                                    maxLength: 64
+                                    nullable: true
+                                    type: string
+                                  path:
+                                    description: The file's path below /etc/pve.
+                                    maxLength: 128
+                                    type: string
+                                  time:
+                                    description: The time of the edit.
+                                    format: date-time
+                                    type: string
+                                  undo:
+                                    description: How to take it back. Commands are between backticks.
+                                    maxLength: 512
+                                    type: string
+                                required:
+                                - change
+                                - path
+                                - time
+                                - undo
+                                type: object
+                              maxItems: 3
+                              type: array
                             severity:
                               description: '`Critical`: the cluster has no quorum because of it, or has a split brain. `Warning`: something does not work. `Risk`: everything works, but fewer failures are survived.'
                               enum:
@@ -1568,6 +1617,58 @@ spec:
                     required:
                     - version
                     type: object
+                  earlierConfig:
+                    description: corosync.conf before the last of those edits that has changed it. Absent if it is too long.
+                    maxLength: 16384
+                    nullable: true
+                    type: string
+                  fileEdits:
+                    description: The last edits of the cluster's settings in this host's file history, the newest first.
+                    items:
+                      description: One edit of a file in /etc/pve, from a host's file history.
+                      properties:
+                        change:
+                          description: '`created`, `changed`, `deleted` or `restored`.'
+                          maxLength: 16
+                          type: string
+                        digest:
+                          description: For corosync.conf, the SHA-256 of the new file.
+                          maxLength: 64
+                          minLength: 64
+                          nullable: true
+                          type: string
+                        keys:
+                          description: The keys or entries that it has changed. Those of corosync.conf have their values.
+                          items:
+                            maxLength: 128
+                            type: string
+                          maxItems: 8
+                          type: array
+                        node:
+                          description: The node on which the file was written.
+                          maxLength: 64
+                          nullable: true
+                          type: string
+                        path:
+                          description: The file's path below /etc/pve.
+                          maxLength: 128
+                          type: string
+                        time:
+                          description: The time of the edit.
+                          format: date-time
+                          type: string
+                        undo:
+                          description: How to take it back. Commands are between backticks.
+                          maxLength: 512
+                          type: string
+                      required:
+                      - change
+                      - path
+                      - time
+                      - undo
+                      type: object
+                    maxItems: 12
+                    type: array
                   findings:
                     description: What the agent finds wrong at this moment. The `PveCluster` lists the findings that last, and that no other problem explains.
                     items:
@@ -1617,6 +1718,53 @@ spec:
                           maxLength: 64
                           nullable: true
                           type: string
+                        recentEdits:
+                          description: The edits of related files in the 15 minutes before it began, the newest first. They need not be its cause. The history does not keep them.
+                          items:
+                            description: One edit of a file in /etc/pve, from a host's file history.
+                            properties:
+                              change:
+                                description: '`created`, `changed`, `deleted` or `restored`.'
+                                maxLength: 16
+                                type: string
+                              digest:
+                                description: For corosync.conf, the SHA-256 of the new file.
+                                maxLength: 64
+                                minLength: 64
+                                nullable: true
+                                type: string
+                              keys:
+                                description: The keys or entries that it has changed. Those of corosync.conf have their values.
+                                items:
+                                  maxLength: 128
+                                  type: string
+                                maxItems: 8
+                                type: array
+                              node:
+                                description: The node on which the file was written.
+                                maxLength: 64
+                                nullable: true
+                                type: string
+                              path:
+                                description: The file's path below /etc/pve.
+                                maxLength: 128
+                                type: string
+                              time:
+                                description: The time of the edit.
+                                format: date-time
+                                type: string
+                              undo:
+                                description: How to take it back. Commands are between backticks.
+                                maxLength: 512
+                                type: string
+                            required:
+                            - change
+                            - path
+                            - time
+                            - undo
+                            type: object
+                          maxItems: 3
+                          type: array
                         severity:
                           description: '`Critical`: the cluster has no quorum because of it, or has a split brain. `Warning`: something does not work. `Risk`: everything works, but fewer failures are survived.'
                           enum:
@@ -1713,7 +1861,7 @@ spec:
                           minimum: 0.0
                           type: integer
                         kind:
-                          description: '`Created`, `Changed`, `Moved` to another node, `Deleted`, or `Restored` after a deletion.'
+                          description: '`Created`, `Changed`, `Moved` to another node, `Deleted`, or `Restored` from the history.'
                           enum:
                           - Created
                           - Changed
@@ -1866,6 +2014,27 @@ spec:
                               description: The node's name.
                               maxLength: 64
                               type: string
+                            names:
+                              description: The names of its guests. A host reports at most 512.
+                              items:
+                                description: The name of a guest.
+                                properties:
+                                  id:
+                                    description: The guest's ID.
+                                    format: int32
+                                    maximum: 2147483647.0
+                                    minimum: 1.0
+                                    type: integer
+                                  name:
+                                    description: The name of a virtual machine, or the host name of a container.
+                                    maxLength: 63
+                                    type: string
+                                required:
+                                - id
+                                - name
+                                type: object
+                              maxItems: 512
+                              type: array
                             needs:
                               description: What limits the nodes on which they start.
                               items:

@@ -95,6 +95,26 @@ fn the_servers_own_node_is_repaired_moved_and_renamed_but_not_removed() -> Resul
 
 #[test]
 #[ignore = "runs with cargo xtask test --all"]
+fn a_running_qnetd_without_systemd_is_left_alone() -> Result<()> {
+    let options = Options { hosts: 2, witnesses: 1, ..Options::scenario("boxed-witness") };
+    let lab = adopted(options, &["n1", "n2"])?;
+    let [n1, w1] = [lab.host("n1")?, lab.host("w1")?];
+    allow_login(&n1, &w1)?;
+    // A stand-in for a container: the daemon runs, and systemd seems to be missing.
+    w1.sh("store=/etc/corosync/qnetd/nssdb
+           test -e $store/qnetd-cacert.crt || corosync-qnetd-certutil -i -G
+           chgrp -R coroqnetd $store; systemctl restart corosync-qnetd
+           ln -s /bin/false /usr/local/sbin/systemctl; ln -s /bin/false /usr/sbin/systemctl
+           mv /run/systemd/system /run/systemd/hidden")?;
+    let daemon = w1.sh("pidof corosync-qnetd")?;
+    expect_on(&n1, "qdevice add root@w1 --without-agent --yes", 0, &["Ready"])?;
+    w1.sh("mv /run/systemd/hidden /run/systemd/system; rm /usr/local/sbin/systemctl /usr/sbin/systemctl")?;
+    ensure!(w1.sh("pidof corosync-qnetd")? == daemon, "the daemon was restarted");
+    Ok(())
+}
+
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
 fn a_witness_without_an_agent_votes_also_after_later_joins() -> Result<()> {
     let options = Options { hosts: 4, witnesses: 1, ..Options::scenario("plain-witness") };
     let lab = adopted(options, &["n1", "n2"])?;

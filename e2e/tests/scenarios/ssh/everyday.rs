@@ -83,9 +83,8 @@ fn edits_are_undone_and_none_is_lost() -> Result<()> {
     })?;
 
     lab.host("n2")?.cut(Network::Net2)?;
-    expect(&lab, "link add 10.52.0.0/24 --yes --timeout 2m", 1, &[])?;
+    expect(&lab, "link add 10.52.0.0/24 --yes --timeout 2m", 1, &["The edit is taken back"])?;
     lab.host("n2")?.heal(Network::Net2)?;
-    is_undone(&lab, || run(&lab, "retry"))?;
     expect(&lab, &format!("import {CLUSTER}"), 0, &["approval: Manual"])?;
     ensure!(
         kubectl(&lab, &["apply", "view-last-applied", "pvecluster", CLUSTER])?

@@ -52,6 +52,9 @@ _pvecm__agent() {
             pvecm__agent,run)
                 cmd="pvecm__agent__subcmd__run"
                 ;;
+            pvecm__agent,take-over)
+                cmd="pvecm__agent__subcmd__take__subcmd__over"
+                ;;
             pvecm__agent,try)
                 cmd="pvecm__agent__subcmd__try"
                 ;;
@@ -193,6 +196,9 @@ _pvecm__agent() {
             pvecm__agent__subcmd__help,run)
                 cmd="pvecm__agent__subcmd__help__subcmd__run"
                 ;;
+            pvecm__agent__subcmd__help,take-over)
+                cmd="pvecm__agent__subcmd__help__subcmd__take__subcmd__over"
+                ;;
             pvecm__agent__subcmd__help,try)
                 cmd="pvecm__agent__subcmd__help__subcmd__try"
                 ;;
@@ -329,7 +335,7 @@ _pvecm__agent() {
 
     case "${cmd}" in
         pvecm__agent)
-            opts="-h -V --json --help --version run gate enrol host-edits host-files files copy doctor notify try order observe help"
+            opts="-h -V --json --help --version run gate enrol host-edits host-files files copy doctor notify try order take-over observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -965,7 +971,7 @@ _pvecm__agent() {
             return 0
             ;;
         pvecm__agent__subcmd__help)
-            opts="run gate enrol host-edits host-files files copy doctor notify try order observe help"
+            opts="run gate enrol host-edits host-files files copy doctor notify try order take-over observe help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1454,6 +1460,20 @@ _pvecm__agent() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        pvecm__agent__subcmd__help__subcmd__take__subcmd__over)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         pvecm__agent__subcmd__help__subcmd__try)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
@@ -1842,6 +1862,32 @@ _pvecm__agent() {
                     return 0
                     ;;
                 --otlp-endpoint)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        pvecm__agent__subcmd__take__subcmd__over)
+            opts="-h --guests --start --archive --is-gone --json --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --guests)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --start)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --archive)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

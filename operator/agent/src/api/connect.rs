@@ -20,6 +20,7 @@ use hyper_util::rt::TokioExecutor;
 use kube::Client;
 use kube::client::Body;
 use kube::client::middleware::BaseUriLayer;
+use pvecm_core::ids::text::decode;
 use pvecm_crds::bootstrap::Bootstrap;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -49,9 +50,9 @@ const HEAD_START: Duration = Duration::from_millis(500);
 
 /// Reads the bootstrap file.
 pub fn read_bootstrap(path: &Path) -> anyhow::Result<Bootstrap> {
-    let text =
-        fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
-    serde_yaml::from_str(&text).with_context(|| format!("cannot parse {}", path.display()))
+    let bytes = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+    serde_yaml::from_str(&decode(&bytes))
+        .with_context(|| format!("cannot parse {}", path.display()))
 }
 
 /// Returns a client that reads its token from the state directory.

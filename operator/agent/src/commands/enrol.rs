@@ -11,6 +11,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use pvecm_core::ids::text::decode;
 use pvecm_core::node::succession::EnrolledServer;
 use pvecm_crds::bootstrap::{BOOTSTRAP_PATH, Bootstrap};
 
@@ -147,8 +148,8 @@ fn text(file: &Path) -> anyhow::Result<String> {
     let is_stdin = file == Path::new("-");
     let name = if is_stdin { "standard input".into() } else { file.display().to_string() };
     let read = |from: &mut dyn std::io::Read| {
-        let mut text = String::new();
-        from.take(LONGEST).read_to_string(&mut text).map(|_| text)
+        let mut bytes = Vec::new();
+        from.take(LONGEST).read_to_end(&mut bytes).map(|_| decode(&bytes))
     };
     let text = if is_stdin {
         read(&mut std::io::stdin().lock())

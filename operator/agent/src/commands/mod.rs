@@ -11,3 +11,8 @@ pub mod host_files;
 mod notify;
 mod order;
 mod take_over;
+
+/// The administrator has answered no. That is no error, so only this sentence is printed.
+#[derive(Debug, thiserror::Error)]
+#[error("Nothing was changed.")]
+pub struct Declined;

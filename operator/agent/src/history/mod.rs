@@ -8,6 +8,7 @@ pub(crate) mod coverage;
 mod deletions;
 pub(crate) mod erasure;
 mod error;
+pub(crate) mod file_edits;
 pub(crate) mod guests;
 pub(crate) mod hot_plug;
 mod losses;

@@ -91,6 +91,14 @@ impl GuestIndex<'_> {
         if !window.after_omission.is_empty() {
             complete_since = timeline.settled().next().map_or(0, |first| first.time_secs);
         }
+        let restored = window.versions.iter().filter(|it| it.cause == Cause::Restore);
+        let restored: Vec<i64> = restored.map(|version| version.id).collect();
+        let marked = |mut event: Event| {
+            if event.kind == GuestChangeKind::Changed && restored.contains(&event.version) {
+                event.kind = GuestChangeKind::Restored;
+            }
+            event
+        };
         let mut copied = window.versions;
         copied.retain(|it| {
             it.cause == Cause::First
@@ -102,7 +110,7 @@ impl GuestIndex<'_> {
                 event.kind == GuestChangeKind::Created && event.time_secs <= complete_since;
             !may_be_older && copied.iter().all(|version| version.id != event.version)
         };
-        Ok(events(&timeline, host).filter(is_seen).take(GuestChange::MOST).collect())
+        Ok(events(&timeline, host).filter(is_seen).map(marked).take(GuestChange::MOST).collect())
     }
 
     /// What the offer with this ID restores, if this host still makes it.

@@ -142,3 +142,26 @@ fn the_list_is_bounded_survives_a_restart_and_ends_with_the_history() {
     node.configure(r#"{"enabled": false}"#);
     assert_eq!(node.changes(), []);
 }
+
+#[test]
+fn an_edit_of_a_setting_is_listed_with_its_keys_and_its_way_back() {
+    let mut node = Node::new();
+    let mut edit = |path: &str, texts: [&str; 2]| {
+        for text in texts {
+            node.write(path, text);
+            node.changes();
+        }
+        node.recorder.file_edits.edits[0].clone()
+    };
+    let typo = edit("storage.cfg", ["nfs: nas\n\tserver secret\n", "nfs: nsa\n\tserver secret\n"]);
+    assert_eq!(typo.keys, ["nfs:nas", "nfs:nsa"]);
+    assert!(typo.undo.starts_with("run `pvecmctl files restore /etc/pve/storage.cfg --version "));
+    let rule = edit("firewall/cluster.fw", ["[RULES]\n", "[RULES]\nIN DROP -p udp\n"]);
+    assert!(rule.keys == ["[RULES]"] && rule.undo.contains("pve-firewall stop"), "{rule:?}");
+    let [old, new] = ["totem {\nkey: a\n}\n", "totem {\nkey: b\ntoken: 9000\n}\n"];
+    assert_eq!(
+        edit("corosync.conf", [old, new]).keys,
+        ["totem.key", "totem.token from nothing to 9000"]
+    );
+    assert_eq!(node.recorder.file_edits.earlier_config.as_deref(), Some(old));
+}

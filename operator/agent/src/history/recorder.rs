@@ -13,6 +13,7 @@ use pvecm_crds::host::GuestChange;
 
 use super::coverage::note_seen;
 use super::error::HistoryError;
+use super::file_edits::FileEdits;
 use super::losses::details;
 use super::recent::RecentChanges;
 use super::settings::{Bounds, bounds};
@@ -43,6 +44,7 @@ pub(crate) struct Recorder {
     /// When the store last had the present state of the database.
     read_ms: u64,
     recent: RecentChanges,
+    pub file_edits: FileEdits,
 }
 
 impl Recorder {
@@ -102,7 +104,9 @@ impl Recorder {
     }
 
     fn list_changes(&mut self, host: &Host) -> Result<(), HistoryError> {
-        self.known.as_ref().map_or(Ok(()), |known| self.recent.update(host, &known.state))
+        let Some(known) = &self.known else { return Ok(()) };
+        self.file_edits.update(host, &known.state)?;
+        self.recent.update(host, &known.state)
     }
 
     /// The last changes of guests, as of the last poll.

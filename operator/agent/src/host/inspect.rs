@@ -32,7 +32,9 @@ use crate::ports::{
 pub type PathTests = BTreeMap<(LinkNumber, NodeId), PathTest>;
 
 /// With more loss than this, in thousandths, large packets may have been lost by chance.
-const MOST_LOSS_FOR_SIZES: u32 = 50;
+const MOST_LOSS_FOR_SIZES: u32 = 10;
+/// Small packets that take longer than this have waited in a queue.
+const LONGEST_TRIP_FOR_SIZES_US: u32 = 5_000;
 
 /// One inspection, with the counters that only a series of them can judge.
 #[derive(Debug, Default)]
@@ -360,12 +362,18 @@ pub fn stray_arrivals(host: &Host, state: &HostState) -> BTreeMap<LinkNumber, St
     config.links().into_iter().filter_map(of_link).collect()
 }
 
+/// A full queue drops large packets first, whatever the MTU is.
+fn is_congested(found: &Measured) -> bool {
+    found.lost_per_mille() > MOST_LOSS_FOR_SIZES
+        || found.round_trips().is_some_and(|trips| trips.median_us > LONGEST_TRIP_FOR_SIZES_US)
+}
+
 /// Sends small and large packets on these paths. One that cannot be tested has no result.
 pub fn test_paths(host: &Host, paths: &[PathRequest], addresses: &[InterfaceAddress]) -> PathTests {
     let result = |found: Result<Reach, PathError>| {
         let large = match found {
             Ok(Reach::Ping(found) | Reach::Tcp(found)) => {
-                found.large.filter(|_| Measured::lost_per_mille(&found) <= MOST_LOSS_FOR_SIZES)
+                found.large.filter(|_| !is_congested(&found))
             }
             Ok(Reach::Neighbour(large)) => Some(large),
             Ok(Reach::Absent | Reach::Unknown) => return Some(PathTest::Silent),

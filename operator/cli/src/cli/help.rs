@@ -152,6 +152,7 @@ const EXAMPLES: &[(&str, &str)] = &[
 
 /// Under `pvecmctl`, only `--help-all` lists these flags. Advice names them where they are needed.
 const RARE_FLAGS: &[&str] = &[
+    "accept-loss",
     "all-namespaces",
     "allow-lost-settings",
     "allow-quorum-loss",

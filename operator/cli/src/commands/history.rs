@@ -14,10 +14,11 @@ use crate::connection::{Connection, completion};
 use crate::dialogue::approval::APPROVED_BY;
 use crate::exit::Verdict;
 use crate::input::object_name;
-use crate::output::render::affected;
 use crate::output::render::diff::unified;
+use crate::output::render::{affected, problems};
 use crate::output::{Listing, Text, Tone, age, print_listing, select_columns, terms};
-use crate::source::live;
+use crate::source::live::{self, ClusterSnapshot};
+use crate::source::manual_edits;
 
 const CLUSTER_HELP: &str = "The cluster [default: the only one], or the name or \
     number of a change to show in full";
@@ -45,6 +46,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         return Ok(Verdict::Fine);
     }
     let given = given.map(object_name::parse::<PveCluster>).transpose()?;
+    let mut manual = Text::default();
     let (cluster, changes) = if args.all_namespaces {
         let mut changes =
             live::list::<PveChange>(&Api::all(client), &ListParams::default()).await?;
@@ -52,15 +54,40 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         (None, changes)
     } else {
         let name = live::cluster_name(&client, &namespace, given.as_deref()).await?;
-        live::cluster(&client, &namespace, &name).await?;
+        let cluster = live::cluster(&client, &namespace, &name).await?;
+        // The list is also for a user who cannot read the hosts, or one of the changes.
+        if let Ok(snapshot) = live::snapshot_of(&client, &namespace, cluster).await {
+            manual = by_hand(&snapshot);
+        }
         let mut changes = live::changes_or_partial(&client, &namespace, &name).await?;
         changes.reverse();
         (Some(name), changes)
     };
     let changes = live::readable(changes);
     let now = Timestamp::now();
-    print_listing(args.output, &changes, |wide| text(cluster.as_deref(), &changes, wide, now))?;
+    print_listing(args.output, &changes, |wide| {
+        let mut all = text(cluster.as_deref(), &changes, wide, now);
+        all.append(manual.clone());
+        all
+    })?;
     Ok(Verdict::Fine)
+}
+
+/// The manual edits of corosync.conf.
+fn by_hand(snapshot: &ClusterSnapshot) -> Text {
+    let mut text = Text::default();
+    let edits = manual_edits::all(snapshot);
+    if !edits.is_empty() {
+        text.blank();
+        text.styled(Tone::Heading, "Manual edits");
+    }
+    for edit in edits {
+        text.line(format!("At {}, {edit}.", problems::clock(&edit.time, &problems::now())));
+    }
+    if manual_edits::before_last(snapshot).is_some() {
+        text.line("To take the last one back, run `kubectl pvecm manual-edit revert`.");
+    }
+    text
 }
 
 /// A cluster's name takes precedence.

@@ -11,6 +11,7 @@ use kube::{Api, Client, ResourceExt as _};
 use pvecm_core::conf::Document;
 use pvecm_core::conf::edit::remove_device;
 use pvecm_core::ids::HostName;
+use pvecm_core::ids::text::escape;
 use pvecm_core::plan::adopt::{
     Adoption, Finding, Kind, adopt, adopt_broken, choose, places, read_alone,
 };
@@ -25,7 +26,7 @@ use crate::connection::{Connection, online};
 use crate::dialogue::preview::has_foreign_pause;
 use crate::exit::Verdict;
 use crate::input::{Input, Validator};
-use crate::output::{self, Format, Text, escape};
+use crate::output::{self, Format, Text};
 use crate::source::{files, live};
 
 /// The arguments of `import`.

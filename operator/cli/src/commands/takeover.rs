@@ -154,11 +154,7 @@ impl Takeovers {
         for (target, words) in work {
             progress(target, format!("taking over from {}", self.node));
             let mut session = log_in(&self.others[target]).await.with_context(|| {
-                let words = words.join(" ");
-                format!(
-                    "cannot log in to {target} to run `pvecm-agent take-over {} {words}`",
-                    self.node
-                )
+                format!("cannot log in to {target} to take over guests of {}", self.node)
             })?;
             let said = session.take_over(&self.node.parse()?, &words).await?;
             said.lines().for_each(|line| remark(target, line));

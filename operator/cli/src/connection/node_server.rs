@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
 
 use anyhow::Context as _;
 use kube::Config;
+use pvecm_core::ids::text::decode;
 use pvecm_crds::bootstrap::NODE_SERVER_NAME;
 
 use crate::exit::failure::SERVER_SETTINGS;
@@ -37,7 +38,7 @@ pub fn url_for_hosts(port: u16) -> anyhow::Result<String> {
 
 /// The port of the web page, if this machine's server serves it.
 pub fn page_port() -> Option<u16> {
-    let text = fs::read_to_string(format!("{SERVER_SETTINGS}/config.yaml")).ok()?;
+    let text = decode(&fs::read(format!("{SERVER_SETTINGS}/config.yaml")).ok()?);
     let page = serde_yaml::from_str::<serde_json::Value>(&text).ok()?.get("page")?.clone();
     let port = page["port"].as_u64().unwrap_or(DEFAULT_PAGE_PORT);
     port.try_into().ok().filter(|_| page["enabled"] == true)

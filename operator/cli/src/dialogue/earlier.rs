@@ -138,18 +138,22 @@ impl Earlier {
 }
 
 impl Step {
+    /// Whether a change has left anything of this edit on the hosts.
+    pub fn has_acted(&self, now: &ClusterSnapshot) -> bool {
+        let mut later = now.changes.iter().filter(|it| it.spec.plan.generation >= self.generation);
+        later.any(|change| {
+            let is_taken_back = change.outcome() == Some(Outcome::RolledBack);
+            live::released(change) > i32::from(is_taken_back)
+        })
+    }
+
     /// Replaces a spec with the one that takes this edit back.
     pub fn restore(
         &self,
         spec: &mut PveClusterSpec,
         now: &ClusterSnapshot,
     ) -> serde_json::Result<()> {
-        let mut later = now.changes.iter().filter(|it| it.spec.plan.generation >= self.generation);
-        let has_acted = later.any(|change| {
-            let is_taken_back = change.outcome() == Some(Outcome::RolledBack);
-            live::released(change) > i32::from(is_taken_back)
-        });
-        let earlier = if has_acted { &self.way_back } else { &self.before };
+        let earlier = if self.has_acted(now) { &self.way_back } else { &self.before };
         return_to(spec, PveClusterSpec::deserialize(earlier)?);
         Ok(())
     }

@@ -81,8 +81,7 @@ impl Editor {
         edit: impl Fn(&mut PveClusterSpec, &ClusterSnapshot) -> anyhow::Result<()>,
     ) -> anyhow::Result<Verdict> {
         let verdict = Box::pin(self.roll_out(flags, edit)).await?;
-        // The page has a button for that.
-        let may_undo = flags.style != Style::Undo && !flags.dry_run && !output::is_diverted();
+        let may_undo = flags.style != Style::Undo && !flags.dry_run;
         if verdict == Verdict::Findings && may_undo {
             Box::pin(self.offer_undo(flags)).await?;
         }
@@ -144,6 +143,11 @@ impl Editor {
             }
             return output::show(&text);
         };
+        if last.command == user::command() && !last.has_acted(&snapshot) {
+            let restore = |spec: &mut PveClusterSpec| Ok(last.restore(spec, &snapshot)?);
+            output::briefly(true, self.store_as(Style::Undo, &snapshot, restore)).await?;
+            return output::say("The edit is taken back, so everything is as it was before.");
+        }
         let question = format!("{} was rolled back. Take the edit back?", change.name_any());
         if !flags.is_agreed() && user::confirm(&question)? == Some(true) {
             return self.undo(&last, flags).await.map(drop);

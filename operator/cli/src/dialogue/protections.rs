@@ -1,6 +1,7 @@
 //! The edits that would end or shorten a protection without saying so.
 
 use kube::ResourceExt as _;
+use pvecm_core::ids::text::shell;
 use pvecm_crds::PveClusterSpec;
 use pvecm_crds::cluster::{DEFAULT_MAX_AGE_DAYS, Node};
 use pvecm_crds::host::ReferenceKind;
@@ -15,7 +16,7 @@ pub(super) fn objection(stored: &PveClusterSpec, file: &PveClusterSpec) -> Optio
         return Some(format!(
             "the file would replace the key {old} of the outside copy with {new}, which may have no \
              sheet; run `kubectl pvecm copy enable {} --new-key` for another key",
-            stored.outside_copy.as_ref()?.storage
+            shell::word(&stored.outside_copy.as_ref()?.storage)
         ));
     }
     let copies = stored.outside_copy.as_ref().zip(file.outside_copy.as_ref());
@@ -24,7 +25,8 @@ pub(super) fn objection(stored: &PveClusterSpec, file: &PveClusterSpec) -> Optio
         return Some(format!(
             "the file would end the outside copy on {}; run `kubectl pvecm copy enable {}`, which \
              tests that storage first",
-            old.storage, new.storage
+            old.storage,
+            shell::word(&new.storage)
         ));
     }
     let kept_days = copies.map_or((None, None), |(old, new)| (old.keep_daily, new.keep_daily));

@@ -113,6 +113,15 @@ fn is_superseded(change: &PveChange) -> bool {
     change.status.as_ref().is_some_and(|status| status.outcome == Some(Outcome::Superseded))
 }
 
+/// Why the hosts have rolled back the change that this one repeats.
+fn rollback(snapshot: &ClusterSnapshot, retry: &PveChange) -> Option<String> {
+    let last = snapshot.changes.iter().rfind(|change| live::released(change) > 0)?;
+    let is_repeated = last.spec.plan.generation == retry.spec.plan.generation
+        && last.outcome() == Some(Outcome::RolledBack);
+    let message = last.status.as_ref().filter(|_| is_repeated)?.message.as_deref();
+    Some(format!("{}: {}", last.name_any(), message.unwrap_or("the nodes have not confirmed it")))
+}
+
 /// Names the hosts that have not confirmed the stage of the open change.
 fn awaited_hosts(snapshot: &ClusterSnapshot) -> Option<String> {
     let change = snapshot.open()?;
@@ -211,10 +220,14 @@ impl Rollout<'_> {
             self.consent.give_back(&superseded.name_any());
         }
         if !self.consent.take(&name, shown) {
+            if let Some(cause) = rollback(snapshot, change) {
+                let verdict = "rolled back".to_owned();
+                return Ok(State::Stuck { verdict, cause, grace: Duration::ZERO });
+            }
             output::say(if removes_addresses(shown) {
                 "The new addresses are in use. Check that you reach every node there, before the old ones go:".to_owned()
             } else {
-                format!("{name} was not in the plan, or is a retry. The plan is now:")
+                format!("{name} was not in the plan. The plan is now:")
             })?;
             user::show_plan(&answer, self.detail.clone())?;
             let may_ask = self.may_ask && answer.changes().all(|it| it.lost_settings().is_none());

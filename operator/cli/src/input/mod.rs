@@ -5,6 +5,7 @@
 //! as the API server does.
 
 pub mod duration;
+pub mod encoding;
 pub mod manifest;
 pub mod object_name;
 mod scalar;
@@ -23,7 +24,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use kube::config::Kubeconfig;
 use pvecm_core::conf::Document;
-use pvecm_core::conf::encoding::Encoding;
+use pvecm_core::ids::text::decode;
+
+use self::encoding::Encoding;
 
 pub use manifest::{Invalid, Manifests, Object};
 pub use validate::Validator;
@@ -129,18 +132,9 @@ impl Input {
         })
     }
 
-    /// Decodes the file as kubectl does. A byte order mark selects UTF-8 or UTF-16, and invalid
-    /// bytes are replaced.
+    /// Decodes the file as kubectl does.
     fn unicode(&self) -> Result<String> {
-        let bytes = self.read_up_to(MANIFEST_MIB)?;
-        let unsupported = |encoding: &Encoding| match encoding {
-            Encoding::Wide(name) => *name != "UTF-16",
-            Encoding::ByteOrderMark | Encoding::CarriageReturns => false,
-        };
-        if let Some(encoding) = Encoding::detect(&bytes).filter(unsupported) {
-            return Err(encoding).with_context(|| format!("cannot read {self}"));
-        }
-        Ok(encoding_rs::UTF_8.decode(&bytes).0.into_owned())
+        Ok(decode(&self.read_up_to(MANIFEST_MIB)?))
     }
 
     fn read_up_to(&self, mebibytes: usize) -> Result<Vec<u8>> {

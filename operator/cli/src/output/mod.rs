@@ -1,7 +1,6 @@
 //! Prints results: as text for humans, or as JSON or YAML for programs.
 
 pub mod command_line;
-pub mod escape;
 pub mod interruption;
 pub mod program;
 pub mod render;
@@ -12,6 +11,7 @@ mod text;
 use anyhow::Result;
 use clap::ValueEnum;
 use kube::{Resource, ResourceExt as _};
+use pvecm_core::ids::text::escape;
 use serde::Serialize;
 
 pub use self::stream::{

@@ -9,9 +9,10 @@ use std::io::{self, ErrorKind, IsTerminal as _, Write};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use pvecm_core::ids::text::escape;
 use tokio::time::{Instant, timeout_at};
 
-use super::{Text, escape};
+use super::Text;
 
 const LONGEST_SILENCE: Duration = Duration::from_secs(8);
 

@@ -7,10 +7,10 @@ use std::fmt::{self, Display};
 use anstream::adapter::strip_str;
 use anstyle::{AnsiColor, Style};
 use comfy_table::{Table, presets};
+use pvecm_core::ids::text::escape;
 use pvecmctl::terminal;
 use textwrap::core::display_width;
 
-use super::escape;
 use crate::output::terms;
 
 /// The width at which lines wrap, unless the terminal is narrower.

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use pvecm_core::ids::text::shell;
 use pvecm_core::rollout::maintenance::Options;
-
-use crate::output::command_line::quoted;
 
 const FIELDS: [&str; 9] =
     ["at", "because", "code", "interface", "network", "node", "offer", "shared", "without"];
@@ -208,7 +207,7 @@ impl Action {
 
     /// The command with the same effect, for the journal and for the record of an edit.
     pub fn command_line(&self, cluster: &str, namespace: &str) -> String {
-        let value = |name| self.field(name).map(quoted);
+        let value = |name| self.field(name).map(shell::word);
         let flag = |name| value(name).map(|value| format!("--{name}={value}"));
         let in_cluster = Some(format!("--in={cluster}"));
         let arguments = match self.kind {

@@ -1,18 +1,25 @@
 //! The guests' changes that the hosts report, and the edit of the spec that takes one back.
 
-use pvecm_crds::PveClusterSpec;
+use std::time::Duration;
+
+use pvecm_core::health::Code;
 use pvecm_crds::change::{Action, Outcome, RepairAction};
-use pvecm_crds::host::{GuestChange, GuestRestore};
-use pvecm_crds::{PveChange, PveHost};
+use pvecm_crds::condition::kind;
+use pvecm_crds::host::{GuestChange, GuestChangeKind, GuestRestore};
+use pvecm_crds::problem::Problem;
+use pvecm_crds::{PveChange, PveClusterSpec, PveHost};
 
 use crate::dialogue::earlier::Earlier;
 use crate::dialogue::editor::Editor;
-use crate::dialogue::flags::{ApplyFlags, Style};
-use crate::dialogue::{measure, user};
+use crate::dialogue::flags::Style;
+use crate::dialogue::{measure, rollout, user};
 use crate::exit::{Verdict, refuse};
 use crate::output::render::problems::{clock, now};
 use crate::output::{self, Text};
-use crate::source::live::{ClusterSnapshot, node_name};
+use crate::source::live::{ClusterSnapshot, condition, node_name};
+
+const PLANNED_WITHIN: Duration = Duration::from_secs(20);
+const RESTORED_WITHIN: Duration = Duration::from_mins(3);
 
 /// The changes in one node's history, the newest first.
 #[derive(Debug)]
@@ -84,44 +91,90 @@ fn describe(change: &GuestChange, offer: &GuestRestore, enables_repairs: bool) -
     text
 }
 
-/// Puts the ID of an offer into the spec, follows its change, and takes the ID out again.
-pub async fn restore(editor: &Editor, id: &str, flags: &ApplyFlags) -> anyhow::Result<Verdict> {
+/// The offer that brings back the configuration which a running guest has lost.
+pub fn offer_for<'a>(snapshot: &'a ClusterSnapshot, problem: &Problem) -> Option<&'a str> {
+    let history = GuestHistory::best(snapshot).filter(|history| history.is_writable)?;
+    let is_meant = |change: &&GuestChange| {
+        Code::named(&problem.code) == Code::GuestWithoutConfig
+            && change.kind == GuestChangeKind::Deleted
+            && problem.next.contains(&format!("files restore {}`", change.guest))
+    };
+    Some(&history.changes.iter().find(is_meant)?.restore.as_ref()?.id)
+}
+
+/// Puts the ID of an offer into the spec, approves its change and no other, and takes the ID out again.
+pub async fn restore(editor: &Editor, id: &str) -> anyhow::Result<Verdict> {
+    let shown = editor.snapshot().await?;
+    let (change, offered) = offer(&shown, id)?;
+    let guest = label(change);
+    output::show(&describe(change, offered, !shown.cluster.spec.plans_repairs()))?;
+    if user::confirm(&format!("Restore guest {guest}?"))? != Some(true) {
+        refuse!("Nothing was changed.");
+    }
     let before = editor.snapshot().await?;
-    let (change, offered) = offer(&before, id)?;
-    output::show(&describe(change, offered, !before.cluster.spec.plans_repairs()))?;
-    let request = |spec: &mut PveClusterSpec, now: &ClusterSnapshot| {
-        offer(now, id)?;
-        spec.enable_repairs().restore_guests = vec![id.to_owned()];
+    offer(&before, id)?;
+    let request = |spec: &mut PveClusterSpec| {
+        spec.enable_repairs().restore_guests.push(id.to_owned());
         Ok(())
     };
-    Box::pin(editor.propose(flags, request)).await?;
-    let after = editor.snapshot().await?;
-    Box::pin(withdraw(editor, &before, &after)).await?;
-    // The cluster is also Ready if the offer has ended, and may be degraded after a restore.
-    let attempts = || after.changes.iter().rev().filter(|it| restores(it, id));
-    if !attempts().any(|it| it.outcome() == Some(Outcome::Succeeded)) {
-        let cause = attempts().find_map(|it| it.status.as_ref()?.message.as_deref());
-        refuse!("Guest {} is not restored: {}", label(change), cause.unwrap_or("see Changes"));
+    output::briefly(true, editor.store(&before, request)).await?;
+    let failure = Box::pin(follow(editor, &before, id)).await;
+    Box::pin(withdraw(editor, &before, id)).await?;
+    if let Some(cause) = failure? {
+        refuse!("Guest {guest} is not restored: {cause}");
     }
-    output::say(format!("Guest {} is restored.", label(change)))?;
+    output::say(format!("Guest {guest} is restored."))?;
     Ok(Verdict::Fine)
 }
 
-/// A refused request would hold back other changes, and `undo` would offer to take back a finished one.
-async fn withdraw(
+/// Returns why the guest is not restored, if it is not.
+async fn follow(
     editor: &Editor,
     before: &ClusterSnapshot,
-    after: &ClusterSnapshot,
-) -> anyhow::Result<()> {
-    let earlier = Earlier::of(&after.cluster);
-    let Some(own) = earlier.last().filter(|step| step.command == user::command()) else {
-        return Ok(());
-    };
+    id: &str,
+) -> anyhow::Result<Option<String>> {
+    let earlier = before.changes.last().map(|change| change.spec.number);
+    let mut follower = editor.follower(RESTORED_WITHIN);
+    let mut cause = "the server has not planned it".to_owned();
+    while let Some(now) = follower.next_snapshot().await? {
+        let mut own = now.changes.iter().filter(|it| Some(it.spec.number) > earlier);
+        match own.rfind(|it| restores(it, id)).map(|change| (change, change.outcome())) {
+            Some((_, Some(Outcome::Succeeded))) => return Ok(None),
+            Some((change, Some(Outcome::Failed | Outcome::RolledBack))) => {
+                let message = change.status.as_ref().and_then(|status| status.message.clone());
+                return Ok(Some(message.unwrap_or_else(|| "see Changes".to_owned())));
+            }
+            Some((change, None)) if !change.spec.approved => follower.approve(change).await?,
+            Some((change, None)) => follower.report(rollout::progress(change))?,
+            Some((_, Some(Outcome::Superseded))) | None => {
+                if let Some(ready) = condition(&now.cluster, kind::READY, "False") {
+                    cause.clone_from(&ready.message);
+                }
+                if follower.quiet_time() >= PLANNED_WITHIN {
+                    break;
+                }
+            }
+        }
+    }
+    Ok(Some(cause))
+}
+
+/// A refused request would hold back other changes, and `undo` would offer to take back a finished one.
+async fn withdraw(editor: &Editor, before: &ClusterSnapshot, id: &str) -> anyhow::Result<()> {
+    let now = editor.snapshot().await?;
     let edit = |spec: &mut PveClusterSpec| {
-        // Before the request, no change had acted on it, so this gives exactly the earlier spec.
-        Ok(own.restore(spec, before)?)
+        let repairs = spec.enable_repairs();
+        repairs.restore_guests.retain(|it| it != id);
+        let mut earlier = before.cluster.spec.clone();
+        if earlier.enable_repairs() == repairs {
+            spec.repairs.clone_from(&before.cluster.spec.repairs);
+        }
+        Ok(())
     };
-    output::briefly(true, editor.store_as(Style::Undo, after, edit)).await
+    // Another administrator may have edited the spec meanwhile.
+    let is_last = Earlier::of(&now.cluster).last().is_some_and(|it| it.command == user::command());
+    let style = if is_last { Style::Undo } else { Style::Command };
+    output::briefly(true, editor.store_as(style, &now, edit)).await
 }
 
 fn restores(change: &PveChange, id: &str) -> bool {

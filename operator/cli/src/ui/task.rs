@@ -111,7 +111,7 @@ impl Task {
             Self::Repair => return Box::pin(repair::repair(&editor, &defaults()?)).await,
             Self::Retry => return Box::pin(retry(&editor, flags)).await,
             Self::RestoreGuest(id) => {
-                return Box::pin(guest_history::restore(&editor, &id, flags)).await;
+                return Box::pin(guest_history::restore(&editor, &id)).await;
             }
             Self::Measure => {
                 let snapshot = editor.snapshot().await?;
@@ -127,7 +127,10 @@ impl Task {
             }
             Self::RevertEdit => return Box::pin(editor.propose(flags, manual_edit::revert)).await,
             Self::AddLink(network) => {
-                return Box::pin(editor.propose(flags, |spec, _| network.add_link(spec))).await;
+                return Box::pin(
+                    editor.propose(flags, |spec, now| network.add_link(spec, &now.hosts)),
+                )
+                .await;
             }
             Self::Undo => return Box::pin(undo::undo(&editor, None, flags)).await,
             Self::Declare { node, statement } => {

@@ -124,7 +124,6 @@ fn objects_give_the_same_result_however_they_were_saved() {
             let shown = bytes.escape_ascii().to_string();
             assert_eq!(run_on(&sandbox, command, bytes), clean, "{command}: {shown}");
         }
-        assert_says(&run_on(&sandbox, command, utf16(&text, u16::to_le_bytes)), 2, "UTF-16LE");
     }
 }
 
@@ -136,11 +135,9 @@ fn a_configuration_in_another_encoding_gets_one_line_that_names_it() {
     for (sample, command) in configs {
         let text = sandbox.read(sample);
         let marked = format!("\u{feff}{text}");
-        let utf32 = marked.chars().flat_map(|c| u32::from(c).to_le_bytes()).collect();
         for (bytes, cause) in [
             (utf16(&marked, u16::to_le_bytes), "UTF-16"),
-            (utf16(&text, u16::to_be_bytes), "UTF-16BE"),
-            (utf32, "UTF-32"),
+            (utf16(&marked, u16::to_be_bytes), "UTF-16"),
             (marked.into_bytes(), "byte order mark"),
             (text.replace('\n', "\r").into_bytes(), "carriage return"),
         ] {

@@ -56,7 +56,7 @@ fn a_dry_run_plans_a_join_with_guests() {
 
 #[test]
 fn a_dry_run_plans_a_separation() {
-    assert_eq!(dry_run("node remove n3").code, Some(1));
+    assert!(dry_run("node remove n3").words().contains("migrate guest 300 offline"));
     let output = dry_run("node remove n3 --standalone");
     assert_eq!(output.code, Some(0), "{output:?}");
     assert!(output.words().contains("standalone"), "{output:?}");
@@ -91,10 +91,12 @@ fn a_removal_does_not_use_the_options_of_an_earlier_one() {
         objects[3]["status"]["sharedStorages"] = json!(["nas"]);
         dry_run_with(objects, &format!("node remove n3 {flags}"))
     };
-    for (flags, obstacle) in [("", "300"), ("--standalone", "--share-storage nas")] {
+    for (flags, code, shown) in
+        [("", 0, "migrate guest 300"), ("--standalone", 1, "--share-storage nas")]
+    {
         let output = remove(flags);
-        assert_eq!(output.code, Some(1), "{output:?}");
-        assert!(output.words().contains(obstacle), "{output:?}");
+        assert_eq!(output.code, Some(code), "{output:?}");
+        assert!(output.words().contains(shown), "{output:?}");
     }
     assert_eq!(remove("--standalone --share-storage nas").code, Some(0));
 }

@@ -40,10 +40,10 @@ fn repeating_an_interrupted_command_continues_and_only_until_it_has_ended() {
 }
 
 #[test]
-fn a_rollback_leads_to_undo_first() {
+fn a_rollback_after_a_stage_that_stays_leads_to_undo_first() {
     let command = "link add 10.0.0.0/24 --timeout 0s";
     let mut objects = edited_by(command);
-    objects[1]["status"] = json!({"releasedStage": 1, "outcome": "RolledBack"});
+    objects[1]["status"] = json!({"releasedStage": 2, "outcome": "RolledBack"});
     let plugin = plugin(objects);
     let shown = plugin.run_as_pvecmctl(&format!("{command} --yes")).words();
     let steps = "Next `pvecmctl undo --in prod` takes the edit back Or fix the cause";

@@ -31,7 +31,6 @@ mod document;
 mod duplicate_addresses;
 pub mod edit;
 mod effective;
-pub mod encoding;
 pub(crate) mod entries;
 mod flat;
 pub(crate) mod host_drift;

@@ -12,6 +12,7 @@ use crate::plan::tests::rejoin::{renumbered, with_disk};
 use crate::plan::tests::restore::ADDRESS;
 use crate::plan::tests::world::{Reports, World, host, id, link};
 use crate::situation::Situation;
+use crate::situation::host_health::Warning;
 
 fn problems(world: &World, health: &Reports) -> Vec<Problem> {
     let world = world.reporting(health);
@@ -56,8 +57,8 @@ fn a_dead_node_is_one_problem_before_and_after_its_heartbeat_expires() {
     for is_connected in [true, false] {
         world.host(3).connected = is_connected;
         let found = problems(&world, &silent).iter().map(Problem::to_string).collect::<Vec<_>>();
-        let expected = "n3 is offline. It answers on no link, and its agent is silent. Next: switch it on. \
-                        If it is gone permanently: `kubectl pvecm host dead n3 --because \"...\" -n pve`";
+        let expected = "n3 is offline. It answers on no link, and its agent is silent. Next: switch it on, \
+                        or run `kubectl pvecm repair prod -n pve`, which asks what has happened to it";
         assert_eq!(found, [expected]);
     }
 }
@@ -102,6 +103,16 @@ fn a_new_address_that_only_the_nodes_own_file_lists_is_no_firewall_fault() {
 }
 
 #[test]
+fn a_member_whose_agent_is_silent_is_told_how_to_install_it() {
+    let mut world = World::running(3, &[0, 1]);
+    world.host(3).connected = false;
+    let found = problems(&world, &Reports::new());
+    let silent = found.iter().find(|problem| problem.code == Code::AgentSilent).unwrap();
+    let next = silent.next_for(crate::reason::Program::Plugin);
+    assert!(next.contains("`kubectl pvecm host enrol --ssh n3 -n pve`"), "{next}");
+}
+
+#[test]
 fn a_missing_node_that_answers_ping_is_not_called_offline() {
     let answers = report(1, |it| it.tests = [((link(0), id(3)), PathTest::Answers)].into());
     assert_eq!(headlines(&crashed(3, &[3]), &answers), ["n3 is not in the cluster"]);
@@ -112,7 +123,7 @@ fn lost_quorum_makes_its_causes_critical_and_is_not_listed() {
     let found = problems(&crashed(3, &[2, 3]), &Reports::new());
     let kinds: Vec<_> = found.iter().map(|it| (it.code, it.severity)).collect();
     assert_eq!(kinds, [(Code::NodeOffline, Severity::Critical); 2]);
-    assert!(found[0].next.contains("recover prod --survivors n1 --dead n2,n3"), "{}", found[0]);
+    assert!(found[0].next.contains("repair prod -n pve"), "{}", found[0]);
 }
 
 #[test]
@@ -127,8 +138,8 @@ fn forced_quorum_is_only_advised_if_no_other_partition_can_have_quorum() {
     let off = advice(problems(&crashed(3, &[2, 3]), &tested(PathTest::Silent)));
     let expected =
         "check that the power of n2 and n3 is off, and run `pvecm expected 1` on n1. Otherwise";
-    assert!(off[0].contains(expected) && off[0].contains("If n2 and n3 are all gone"), "{off:?}");
-    assert_eq!(off[1], "switch it on");
+    assert!(off[0].contains(expected) && off[0].contains("repair prod"), "{off:?}");
+    assert!(off[1].starts_with("switch it on") && !off[1].contains("pvecm expected"), "{off:?}");
 
     let answering = problems(&crashed(3, &[2, 3]), &tested(PathTest::Answers));
     assert!(!advice(answering).concat().contains("pvecm expected"));
@@ -234,6 +245,23 @@ fn loss_on_one_path_is_not_listed_before_the_other_paths_can_have_been_measured(
     assert_eq!(delay_secs(3, &[1]), 60);
     assert_eq!(delay_secs(3, &[1, 2]), 5, "all paths of n3 lose packets");
     assert_eq!(delay_secs(2, &[1]), 5, "there is no other path");
+}
+
+#[test]
+fn a_lossy_link_quotes_a_corosync_that_was_not_scheduled_first() {
+    let warning =
+        |text: &str| Warning { daemon: "corosync".to_owned(), text: text.to_owned(), count: 5 };
+    let lossy = (LinkClass::Lossy, "packet loss is 10%".to_owned());
+    let warnings = ["token lost", "link down", "a processor failed"].map(warning).into();
+    let degraded = [((link(0), id(3)), lossy)].into();
+    let stalled = vec![warning("Corosync main process was not scheduled for 8012 ms")];
+    let health = [
+        (host(1), HostHealth { degraded, warnings, ..HostHealth::default() }),
+        (host(3), HostHealth { warnings: stalled, ..HostHealth::default() }),
+    ];
+    let found = problems(&World::running(3, &[0]), &health.into());
+    let loss = found.iter().find(|problem| problem.code == Code::LinkLossy).unwrap();
+    assert!(loss.evidence.contains("was not scheduled"), "{}", loss.evidence);
 }
 
 #[test]

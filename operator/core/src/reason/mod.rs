@@ -15,6 +15,7 @@ mod obstacle;
 mod page;
 pub mod program;
 pub(crate) mod refusal;
+mod related;
 mod remark;
 mod step;
 mod timeline;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cure::Cure;
 use super::program::Program;
+use crate::ids::text::shell;
 
 /// Marks the place of a [`Means`] in the template of [`Step::fill`].
 pub const STEP: char = '\u{fffc}';
@@ -127,7 +128,7 @@ impl Precondition {
 
 /// A status is read with kubectl, so it names the plugin.
 fn command_line(words: &[String]) -> String {
-    format!("{} {}", Program::Plugin, words.join(" "))
+    format!("{} {}", Program::Plugin, shell::line(words))
 }
 
 impl From<Cure> for Means {

@@ -16,12 +16,12 @@ use super::state::ManagedCluster;
 use super::status::{PauseReason, Progress, StallReason, Status, WaitReason};
 use super::wait::{StageWait, Unready};
 use super::{approval, certificates, claims, handoff, progress, retry};
-use crate::change::{Plan, PlanIdentity, Risk, Stage, StageResult};
+use crate::change::{Action, Plan, PlanIdentity, Proposed, RepairAction, Risk, Stage, StageResult};
 use crate::guard::{Refusal, prove};
 use crate::kinds::common::plan::baseline::not_enrolled;
 use crate::kinds::remove::cleans_manual_removal;
 use crate::kinds::rescue::host::may_interrupt;
-use crate::plan::{Proposal, State};
+use crate::plan::{Proposal, State, Symptoms};
 use crate::reason::{Cause, Class, Means, Obstacle, Page, Remark, STEP};
 use crate::situation::Situation;
 use crate::situation::desired::HighAvailability;
@@ -127,7 +127,9 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
         return decision.with(effect);
     }
     let Some(proposed) = &proposal.plan else { return decision };
-    if let Some(held) = held(state, &proposed.summary) {
+    if let Some(held) =
+        held(state, &proposed.summary).filter(|_| !is_requested_restore(state, proposed))
+    {
         return held;
     }
     if let Some(delay) = retry::delay(state, proposed) {
@@ -137,6 +139,16 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
         Ok(proven) => decision.with(Effect::Create(Box::new(proven))),
         Err(refusal) => refused(refusal),
     }
+}
+
+/// The restore of a guest's configuration concerns neither quorum nor any daemon.
+fn is_requested_restore(state: &ManagedCluster, plan: &Plan<Proposed>) -> bool {
+    let Some(Symptoms { restore_guests: requested, .. }) = &state.symptoms else { return false };
+    let is_requested = |action: &Action| {
+        matches!(action, Action::Repair(RepairAction::RestoreFiles { restore, .. })
+            if !restore.is_disjoint(requested))
+    };
+    plan.stages.iter().flat_map(|stage| stage.actions.values().flatten()).any(is_requested)
 }
 
 /// No change starts while a node may go down.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use super::maintenance::MaintenanceState;
 use super::maintenance::permit::Judge;
 use super::maintenance::run::Run;
 use super::maintenance::{Maintenance, Permission, Standing};
@@ -146,9 +147,14 @@ impl ManagedCluster {
         Some(format!("the next change needs approval, because {why}"))
     }
 
-    /// The node whose maintenance holds back new changes.
+    /// The node whose maintenance holds back new changes. The return of a node that has left the spec is
+    /// not waited for, because it would keep the node from being removed.
     pub(crate) fn maintained_node(&self) -> Option<&str> {
-        self.maintenance.holding_node(self.open.is_some())
+        let node = self.maintenance.holding_node(self.open.is_some())?;
+        let permission = self.maintenance.permission.as_ref();
+        let is_returning = permission.is_some_and(|it| it.state == MaintenanceState::Returning);
+        let has_left = |spec: &DesiredCluster| spec.nodes.iter().all(|it| it.name.as_str() != node);
+        (!(is_returning && self.desired().is_some_and(has_left))).then_some(node)
     }
 
     /// Takes over the planner's result of an earlier state if its inputs were the same.

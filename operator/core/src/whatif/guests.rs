@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::outcome::Outcome;
 use crate::pve::ha::HaState;
-use crate::situation::guest_table::{GuestTable, Recovery, named_guests};
+use crate::situation::guest_table::{GuestTable, Recovery};
 
 /// The guests of one node with the same prediction.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -74,7 +74,7 @@ pub(crate) fn guests_of_failed_node(
     };
     if let Some(halt) = halt.filter(|_| !fates.is_empty()) {
         let guests = fates.into_iter().flat_map(|fate| fate.guests).collect();
-        let message = format!("No node starts {}, because {halt}", named_guests(&guests));
+        let message = format!("No node starts {}, because {halt}", table.named(&guests));
         return vec![row(guests, GuestResult::Down, message)];
     }
     let mut rows = Vec::new();

@@ -666,7 +666,7 @@ pub const BUGS: &[Bug] = &[
         finder: Sim("--features maintenance --hosts 3 --tale none --faults none"),
         edits: &[(
             MAINTENANCE_PERMIT,
-            "self.objection(node, self.maintenance.options.allow_quorum_loss)",
+            "self.objection(node, options.allow_quorum_loss)",
             "None::<Objection<'_>>",
         )],
     },

@@ -57,6 +57,7 @@ const USE_ADAPTERS: &[&str] = &["api", "commands"];
 /// The crates that the core may use. None of them does I/O, reads a clock or draws random numbers.
 const PURE_CRATES: &[&str] = &[
     "compact_str",
+    "encoding_rs",
     "ipnet",
     "memchr",
     "percent-encoding",

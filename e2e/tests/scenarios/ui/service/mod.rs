@@ -3,6 +3,7 @@
 mod access;
 mod buttons;
 mod everyday;
+mod one_thing;
 mod site;
 
 use anyhow::{Result, ensure};

@@ -23,6 +23,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
 use futures::executor::block_on;
+use pvecm_core::ids::text::escape;
 use pvecm_core::pve::outside_copy::restore::merge_storages;
 use pvecm_core::pve::outside_copy::sheet::key_name;
 use pvecm_core::pve::outside_copy::storage::STORAGES;
@@ -33,7 +34,6 @@ use self::release::ReleaseGuests;
 use self::restore::{UNWRITTEN, Unwritten};
 use self::source::Source;
 use super::files::ask_on_terminal;
-use super::files::print::printable;
 use crate::history::recorder::Recorder;
 use crate::history::store::Cause;
 use crate::host::outside_copy::record::Record;
@@ -155,7 +155,7 @@ fn restore(host: &Host, source: &Source, is_agreed: bool) -> Result<()> {
         println!("/etc/pve is restored. Its history has the files that were replaced.");
     }
     for file in &unwritten {
-        println!("Not restored: {}", printable(&file.error.to_string()));
+        println!("Not restored: {}", escape::line(&file.error.to_string()));
     }
     if let Some(note) = restore::change_of_id(&Contents::of_database(host)?, &copy) {
         println!("{note}");

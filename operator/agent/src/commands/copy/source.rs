@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use age::x25519::Identity;
 use anyhow::{Context as _, Result, anyhow, ensure};
 use jiff::{SignedDuration, Timestamp};
+use pvecm_core::ids::text::decode;
 use pvecm_core::pve::outside_copy::sheet::{Keys, SignerMatch, key_name};
 use pvecmctl::sheet_file::COPIES;
 
@@ -62,9 +63,7 @@ impl Source {
 fn read_sheet(path: &Path) -> Result<(Keys, Identity)> {
     let mut bytes = Vec::new();
     File::open(path)?.take(1 << 16).read_to_end(&mut bytes)?;
-    // A sheet is ASCII, so this also reads the UTF-16 that PowerShell writes.
-    bytes.retain(|byte| (1..128).contains(byte));
-    let keys = Keys::parse(&String::from_utf8_lossy(&bytes))?;
+    let keys = Keys::parse(&decode(&bytes))?;
     let identity = keys.private_key.parse();
     Ok((keys, identity.map_err(|_| anyhow!("the line with `AGE-SECRET-KEY` has a typing error"))?))
 }

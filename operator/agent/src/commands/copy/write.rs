@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use jiff::SignedDuration;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use pvecm_core::ids::text::shell;
 use pvecm_core::pve::outside_copy::hold::GUESTS_HELD;
 use pvecm_core::pve::outside_copy::restore::signing_key_path;
 use pvecm_core::pve::outside_copy::sheet::key_name;
@@ -177,7 +178,7 @@ pub fn write_if_changed(
             "the key {sheet_id} was replaced by {}, so its sheet may be gone or have leaked; run \
              `pvecmctl copy enable {} --new-key`, or name the recipient {} in the spec again",
             key_name(&record.copy.recipient),
-            copy.storage,
+            shell::word(&copy.storage),
             record.copy.recipient
         );
     }

@@ -6,7 +6,9 @@ use pvecm_core::health::host::UnitState;
 use pvecm_core::health::{Code, Problem};
 use pvecm_core::node::conf_file::ConfFile;
 use pvecm_core::node::succession::REPLACEMENT_STEPS;
+use pvecm_core::pve::history::related::Topic;
 use pvecm_crds::bootstrap::BOOTSTRAP_PATH;
+use pvecm_crds::file_edit::FileEdit;
 use pvecm_crds::host::Role;
 
 use super::facts::{BootstrapFile, Facts, PROGRAMS, Units};
@@ -34,6 +36,7 @@ pub fn all(facts: &Facts) -> Vec<Line> {
         lines.push(witness(facts));
     } else {
         lines.extend(cluster::lines(&facts.seen, &facts.problems));
+        lines.extend(recent_edits(facts).iter().map(cluster::edit_line));
         lines.extend(verdict::lines(facts));
         lines.extend(facts.last_boot.as_ref().and_then(cluster::boot_line));
         lines.extend(facts.copy.clone());
@@ -104,6 +107,17 @@ fn bootstrap(facts: &Facts) -> Line {
     }
 }
 
+/// The edits of the last hour that may have led to a problem, or may keep the server from answering.
+fn recent_edits(facts: &Facts) -> Vec<FileEdit> {
+    let is_silent = matches!(facts.reach, Some(Err(ConnectivityError::Silent { .. })));
+    let codes =
+        facts.problems.iter().map(|it| it.code).chain(is_silent.then_some(Code::AgentSilent));
+    let from = facts.now - SignedDuration::from_hours(1);
+    let related: Vec<_> =
+        codes.flat_map(|code| FileEdit::related(&facts.edits, code, from, facts.now)).collect();
+    facts.edits.iter().filter(|edit| related.contains(edit)).cloned().collect()
+}
+
 fn api_server(facts: &Facts) -> Vec<Line> {
     let (Some(reach), BootstrapFile::Read { bootstrap, .. }) = (&facts.reach, &facts.bootstrap)
     else {
@@ -111,7 +125,12 @@ fn api_server(facts: &Facts) -> Vec<Line> {
     };
     let reached = match reach {
         Err(unreached @ ConnectivityError::Silent { .. }) if bootstrap.has_server_on_node() => {
-            return vec![Line::wrong("server", format!("{unreached}. {REPLACEMENT_STEPS}"))];
+            let next = if recent_edits(facts).iter().any(|it| it.topic() == Some(Topic::Firewall)) {
+                "First take back the recent edit of the firewall"
+            } else {
+                REPLACEMENT_STEPS
+            };
+            return vec![Line::wrong("server", format!("{unreached}. {next}"))];
         }
         Err(unreached) => return vec![Line::wrong("server", unreached.to_string())],
         Ok(reached) => reached,

@@ -9,12 +9,14 @@ use pvecm_core::plan::adopt::{Kind, read_alone};
 use pvecm_core::pve::ha::Unreached;
 use pvecm_core::reason::{Program, program};
 use pvecm_crds::PveHost;
+use pvecm_crds::file_edit::FileEdit;
 use pvecm_crds::host::{HostHealth, PveHostStatus};
 use pvecm_crds::trials::TrialRow;
 
 use super::line::{Line, SENTENCE_COLUMN};
 use super::probes;
 use crate::components::status::{build, own_view};
+use crate::history::local_time;
 use crate::history::recorder::Recorder;
 use crate::host::guest_table::{GuestFacts, read_once};
 use crate::host::identity::Identity;
@@ -106,6 +108,11 @@ pub(super) fn problem_line(problem: &Problem) -> Line {
     } else {
         Line::wrong("health", text)
     }
+}
+
+pub(super) fn edit_line(edit: &FileEdit) -> Line {
+    let time = local_time(edit.time.0.as_second());
+    Line::note("recent edit", format!("at {time}, {edit}. To take it back, {}", edit.undo))
 }
 
 /// One line for each problem, followed by the lint of corosync.conf.

@@ -15,6 +15,7 @@ use pvecm_core::ids::Fingerprint;
 use pvecm_core::node::ledger::Ledger;
 use pvecm_core::node::state::HostState;
 use pvecm_crds::bootstrap::Bootstrap;
+use pvecm_crds::file_edit::FileEdit;
 use pvecm_crds::trials::TrialRow;
 use tokio::sync::mpsc;
 
@@ -23,6 +24,7 @@ use super::line::Line;
 use crate::adapters::{run_within, watch};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::components::monitor::last_boot::current_record;
+use crate::history::file_edits::FileEdits;
 use crate::host::encryption::SealingKey;
 use crate::host::ledger_file::LedgerFile;
 use crate::host::observe::{Observation, observe_afresh};
@@ -96,6 +98,8 @@ pub struct Facts {
     pub seen: HostState,
     /// The result of the health checks.
     pub problems: Vec<Problem>,
+    /// The last edits of the cluster's settings.
+    pub edits: Vec<FileEdit>,
     /// This node's rows of the table of trials, which it has just run.
     pub trials: Vec<TrialRow>,
     /// How the previous boot ended.
@@ -163,6 +167,7 @@ impl Facts {
             missing: missing(),
             seen: observation.state,
             problems,
+            edits: FileEdits::read(&host),
             trials,
             last_boot,
             units,

@@ -49,6 +49,7 @@ fn healthy() -> Facts {
     let packages = [("corosync", "3.1.9"), ("pve-cluster", "9.0.6")];
     Facts {
         now: Timestamp::UNIX_EPOCH,
+        edits: Vec::new(),
         bootstrap: BootstrapFile::Read {
             bootstrap: Box::new(serde_json::from_value(bootstrap).unwrap()),
             mode: 0o600,

@@ -1,6 +1,7 @@
 //! `files restore --entry`: one entry of a file goes back, and the others keep their later edits.
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{bail, ensure};
+use pvecm_core::ids::text::shell;
 use pvecm_core::pve::history::entries::{self, RESTORABLE, is_named, is_secret_of_storage};
 use pvecm_core::pve::history::paths::Item;
 
@@ -76,7 +77,7 @@ pub(super) fn edits(
     let restored = entries::restore(path, &present, &earlier, &entry);
     found.edits.extend(store.edit(path, Content::File(restored.bytes))?);
     found.left = restored.left;
-    let name = shlex::try_quote(typed).context("the name has a null byte")?;
+    let name = shell::word(typed);
     found.undo_flags = format!(" --entry {name}{}", if exists { "" } else { " --delete" });
     Ok(found)
 }

@@ -2,11 +2,12 @@
 
 use std::io::Write;
 
-use jiff::Timestamp;
+use jiff::{Timestamp, Zoned};
+use pvecm_core::ids::text::escape;
 use pvecm_core::pve::history::entries;
+use pvecmctl::time::zone;
 use serde::Serialize;
 
-use super::print::printable;
 use super::selection::Selection;
 use crate::history::local_time;
 use crate::history::store::{Cause, Kind, Store, Version};
@@ -97,7 +98,7 @@ pub(super) fn print(
         return Ok(writeln!(out, "{}", serde_json::to_string_pretty(&rows)?)?);
     }
     if let Some(id) = selection.target.guest() {
-        writeln!(out, "The versions of {}:", printable(&selection.index.label(id)?))?;
+        writeln!(out, "The versions of {}:", escape::line(&selection.index.label(id)?))?;
     }
     print_table(out, &rows)?;
     if !older.is_empty() {
@@ -117,12 +118,13 @@ fn print_table(out: &mut dyn Write, rows: &[Row<'_>]) -> std::io::Result<()> {
     let is_narrow = pvecmctl::terminal::width().is_some_and(|columns| columns < 100);
     let (heading, omitted) =
         if is_narrow { ("PATH IN /etc/pve", "/etc/pve/") } else { ("PATH", "") };
-    writeln!(out, "VERSION  {:19}  {:width$}  {:7}  {heading}", "TIME", "NODE", "CHANGE")?;
+    let time = format!("TIME ({})", zone(&Zoned::now()));
+    writeln!(out, "VERSION  {time:19}  {:width$}  {:7}  {heading}", "NODE", "CHANGE")?;
     for Row { version, time, node, change, path, remark, changed, .. } in rows {
         let time = local_time(time.as_second());
         let node = node.unwrap_or("-");
-        let path = printable(path.strip_prefix(omitted).unwrap_or(path));
-        let names = printable(&names(changed));
+        let path = escape::line(path.strip_prefix(omitted).unwrap_or(path));
+        let names = escape::line(&names(changed));
         writeln!(out, "{version:7}  {time}  {node:width$}  {change}  {path}{remark}{names}")?;
     }
     Ok(())

@@ -23,6 +23,7 @@ use self::plan::Options;
 use self::restore::Ask;
 use self::selection::Selection;
 use self::target::Target;
+use super::Declined;
 use crate::history::recorder::Recorder;
 use crate::history::store::{Cause, Store};
 use crate::history::{self, settings};
@@ -170,7 +171,7 @@ fn dismiss(
         )?;
     }
     if let Some(ask) = ask {
-        ensure!(ask("Give up these changes?")?, "nothing was changed");
+        ensure!(ask("Give up these changes?")?, Declined);
     }
     history::restore::dismiss(host, losses.iter().map(|loss| &loss.write.id))?;
     Ok(writeln!(
@@ -179,3 +180,6 @@ fn dismiss(
         selection.target.command("log")
     )?)
 }
+
+#[cfg(test)]
+mod quoting_tests;

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use pvecm_core::ids::text::escape;
 use pvecm_core::pve::history::guest::{Adjustment, Change};
 use pvecm_core::pve::history::loss::Writing;
 use similar::TextDiff;
@@ -22,12 +23,6 @@ pub(super) fn writing(Writing { time_secs, node }: &Writing) -> String {
     format!("{}{}", local_time(*time_secs), on_node.unwrap_or_default())
 }
 
-/// Whoever may edit a guest can put a terminal's control sequences into its file.
-pub(crate) fn printable(text: &str) -> String {
-    let is_control = |it: char| it.is_control() && !['\n', '\t'].contains(&it);
-    text.replace(is_control, "\u{fffd}")
-}
-
 pub(super) fn diff(
     out: &mut dyn Write,
     selection: &Selection<'_>,
@@ -36,7 +31,7 @@ pub(super) fn diff(
     let differences = selection.differences(point)?;
     let then = if point == Point::Lost { "lost" } else { "then" };
     for found in &differences {
-        let item = printable(&found.item.to_string());
+        let item = escape::line(&found.item.to_string());
         match found.doubt {
             Some(Doubt::Damaged(version)) => {
                 writeln!(out, "Version {version} of {item} is damaged on this node's disk.")?;
@@ -74,17 +69,17 @@ pub(super) fn plan(out: &mut dyn Write, plan: &Plan) -> io::Result<()> {
                 Some((adjustment, (id, _))) => settings(out, &plan.label(*id), adjustment)?,
                 // The administrator has named an entry, and has not asked for its password.
                 None if plan.undo_flags.is_some() && path.starts_with("priv/") => {
-                    writeln!(out, "The secret /etc/pve/{} returns too.", printable(path))?;
+                    writeln!(out, "The secret /etc/pve/{} returns too.", escape::line(path))?;
                 }
                 None => difference(out, path, ("now", current), ("restored", wanted))?,
             }
         }
     }
     for warning in &plan.warnings {
-        writeln!(out, "Warning: {}.", printable(warning))?;
+        writeln!(out, "Warning: {}.", escape::line(warning))?;
     }
     for reason in &plan.left_alone {
-        writeln!(out, "Left alone: {}.", printable(reason))?;
+        writeln!(out, "Left alone: {}.", escape::line(reason))?;
     }
     Ok(())
 }
@@ -100,7 +95,7 @@ fn settings(out: &mut dyn Write, guest: &str, adjustment: &Adjustment) -> io::Re
     if adjustment.changes.iter().any(|change| change.is_pending) {
         text += "Proxmox VE applies them to the running guest at once, as far as it can.\n";
     }
-    write!(out, "{}", printable(&text))
+    write!(out, "{}", escape::lines(&text))
 }
 
 /// Says what a running guest has got.
@@ -115,7 +110,7 @@ pub(super) fn outcome(out: &mut dyn Write, guest: &str, outcome: &Outcome) -> io
             text += &format!("  {heading}: {}.\n", names.join(", "));
         }
     }
-    write!(out, "{}", printable(&text))
+    write!(out, "{}", escape::lines(&text))
 }
 
 fn difference(
@@ -127,9 +122,10 @@ fn difference(
     let side = |(when, content): (&str, &Content)| match content {
         Content::Absent => (format!("/etc/pve/{path} ({when}: missing)"), String::new()),
         Content::Directory => (format!("/etc/pve/{path} ({when}: a directory)"), String::new()),
-        Content::File(bytes) => {
-            (format!("/etc/pve/{path} ({when})"), String::from_utf8_lossy(bytes).into_owned())
-        }
+        Content::File(bytes) => (
+            format!("/etc/pve/{} ({when})", escape::line(path)),
+            String::from_utf8_lossy(bytes).into_owned(),
+        ),
     };
     let (old_name, old) = side(old);
     let (new_name, new) = side(new);
@@ -138,7 +134,7 @@ fn difference(
     } else {
         TextDiff::from_lines(&old, &new).unified_diff().to_string()
     };
-    write!(out, "{}", printable(&format!("--- {old_name}\n+++ {new_name}\n{lines}")))
+    write!(out, "{}", escape::lines(&format!("--- {old_name}\n+++ {new_name}\n{lines}")))
 }
 
 /// Fails with the reason if the history has stopped.
@@ -168,7 +164,7 @@ pub(super) fn status(
     }
     if let Some((files, path)) = &state.shortened {
         let since = local_time(store.shortened_until(&store.versions(path)?)?.unwrap_or(0));
-        let path = printable(path);
+        let path = escape::line(path);
         writeln!(out, "Shortest        /etc/pve/{path} goes back only to {since}")?;
         writeln!(
             out,

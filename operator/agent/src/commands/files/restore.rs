@@ -4,6 +4,7 @@ use std::io::Write;
 
 use anyhow::ensure;
 use futures::executor::block_on;
+use pvecm_core::ids::text::escape;
 use pvecm_core::pve::history::guest::Goal;
 use pvecm_core::pve::history::paths::Item;
 
@@ -11,6 +12,7 @@ use super::moment::Point;
 use super::plan::{Options, Plan};
 use super::selection::Selection;
 use super::{print, target};
+use crate::commands::Declined;
 use crate::history::guests::Depth;
 use crate::history::restoration::Restoration;
 use crate::history::restore::{Applied, apply};
@@ -57,7 +59,7 @@ pub(super) fn run(
     }
     ensure!(host.pmxcfs.writable(), HistoryError::ReadOnly);
     if let Some(ask) = ask {
-        ensure!(ask(&format!("Change {} on all nodes?", files(&plan)))?, "nothing was changed");
+        ensure!(ask(&format!("Change {} on all nodes?", files(&plan)))?, Declined);
     }
     let newest_version = store.newest_id()?;
     if unfinished.is_none() && point == Point::Default && plan.restorations.len() > 1 {
@@ -101,7 +103,7 @@ fn report(out: &mut dyn Write, plan: &Plan, applied: &Applied, before: i64) -> a
             command.node
         ));
     }
-    ensure!(errors.is_empty(), print::printable(&errors.join("\n")));
+    ensure!(errors.is_empty(), escape::lines(&errors.join("\n")));
     Ok(())
 }
 

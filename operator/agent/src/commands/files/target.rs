@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use pvecm_core::ids::text::{escape, shell};
 use pvecm_core::pve::history::paths::{Item, configured_guest, is_below};
 
 use crate::adapters::hostname;
@@ -54,7 +55,7 @@ impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Guest(id) => Item::Guest(*id).fmt(f),
-            Self::Path(path) => write!(f, "/etc/pve/{path}"),
+            Self::Path(path) => write!(f, "/etc/pve/{}", escape::line(path)),
         }
     }
 }
@@ -86,7 +87,9 @@ impl Target {
     pub(super) fn command(&self, name: &str) -> String {
         match self {
             Self::Guest(id) => format!("pvecmctl files {name} {id}"),
-            Self::Path(_) => format!("pvecmctl files {name} {self}"),
+            Self::Path(path) => {
+                shell::line(["pvecmctl", "files", name, &format!("/etc/pve/{path}")])
+            }
         }
     }
 }

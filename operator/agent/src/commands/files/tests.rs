@@ -50,13 +50,13 @@ fn a_wrong_edit_is_shown_and_undone_and_that_is_undone_too() {
     node.poll();
     let refused = answer(&node, "restore /etc/pve/storage.cfg", false);
     let diff = "--- /etc/pve/storage.cfg (now)\n+++ /etc/pve/storage.cfg (restored)\n@@ -1 +1 @@\n\
-                -dir: \u{fffd}[2Jwrong\n+dir: local\n\
-                Warning: the guests lose access to the storage \u{fffd}[2Jwrong.\n";
-    assert_eq!(refused, format!("{diff}error: nothing was changed"));
+                -dir: \\x1b[2Jwrong\n+dir: local\n\
+                Warning: the guests lose access to the storage \\x1b[2Jwrong.\n";
+    assert_eq!(refused, format!("{diff}error: Nothing was changed."));
     let restored = run(&node, "restore storage.cfg");
     assert_eq!(node.read("storage.cfg"), file("dir: local\n"));
     assert!(run(&node, "log storage.cfg").ends_with(
-        "n1    changed  /etc/pve/storage.cfg (by a restore)  dir:\u{fffd}[2Jwrong, dir:local\n"
+        "n1    changed  /etc/pve/storage.cfg (by a restore)  dir:\\x1b[2Jwrong, dir:local\n"
     ));
     let json = run(&node, "log storage.cfg -n 1 -o json");
     let row = &serde_json::from_str::<serde_json::Value>(&json).unwrap()[0];

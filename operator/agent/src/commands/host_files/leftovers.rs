@@ -1,5 +1,7 @@
 //! What a restore leaves to the administrator: the saved files that it only shows, and the packages.
 
+use pvecm_core::ids::text::shell;
+
 use crate::host::saved_files::document::{Document, Texts, is_network, is_restored};
 
 /// What the files at or below these paths are for.
@@ -69,7 +71,7 @@ pub(super) fn tasks(
         );
     }
     if !missing.is_empty() {
-        tasks.push(format!("Packages: run `apt install {}`", missing.join(" ")));
+        tasks.push(format!("Packages: run `apt install {}`", shell::line(&missing)));
     }
     tasks
 }

@@ -2,9 +2,8 @@
 
 use std::io::{self, Write as _};
 
+use pvecm_core::ids::text::escape;
 use serde_json::{Value, json};
-
-use crate::commands::files::print::printable;
 
 /// A reply is `None` if standard input has ended.
 pub(super) trait User {
@@ -22,13 +21,13 @@ pub(super) struct Terminal;
 
 impl User for Terminal {
     fn say(&self, text: &str) -> io::Result<()> {
-        writeln!(io::stdout(), "{}", printable(text.trim_end()))
+        writeln!(io::stdout(), "{}", escape::lines(text.trim_end()))
     }
 
     fn ask(&self, question: &str, options: &[String]) -> io::Result<Option<String>> {
         let numbered: Vec<_> = (1..).zip(options).map(|(at, it)| format!("{at}: {it}")).collect();
         let replies = if options.is_empty() { "y/N".to_owned() } else { numbered.join(", ") };
-        write!(io::stdout(), "{} [{replies}] ", printable(question))?;
+        write!(io::stdout(), "{} [{replies}] ", escape::lines(question))?;
         io::stdout().flush()?;
         read_reply()
     }
@@ -39,11 +38,11 @@ pub(super) struct Relay;
 
 impl User for Relay {
     fn say(&self, text: &str) -> io::Result<()> {
-        send(&json!({"text": printable(text.trim_end())}))
+        send(&json!({"text": escape::lines(text.trim_end())}))
     }
 
     fn ask(&self, question: &str, options: &[String]) -> io::Result<Option<String>> {
-        send(&json!({"text": printable(question), "options": options}))?;
+        send(&json!({"text": escape::lines(question), "options": options}))?;
         Ok(read_reply()?.filter(|reply| reply != "-"))
     }
 }

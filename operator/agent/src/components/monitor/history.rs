@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use pvecm_core::pve::history::HistoryReport;
 use pvecm_core::pve::history::loss::LossDetails;
-use pvecm_crds::host::GuestChange;
+use pvecm_crds::host::{GuestChange, HostHealth};
 use tokio::time::Instant;
 
 use crate::components::env::Env;
 use crate::components::exchange::{Exchange, Topic};
+use crate::history::file_edits::FileEdits;
 use crate::history::recorder::Recorder;
 use crate::history::settings;
 use crate::history::surroundings::{Announcement, Surroundings};
@@ -31,6 +32,7 @@ pub(crate) struct HistoryMonitor {
     report: HistoryReport,
     details: LossDetails,
     guest_changes: Vec<GuestChange>,
+    file_edits: FileEdits,
     own: Announcement,
     pub exchange: Exchange<Announcement>,
     /// The stamp of /etc/pve at the last two polls.
@@ -47,8 +49,12 @@ impl HistoryMonitor {
     }
 
     /// A history that has stopped would pass old changes off as the last ones.
-    pub fn guest_changes(&self) -> &[GuestChange] {
-        if self.report.failure.is_none() { &self.guest_changes } else { &[] }
+    pub fn add_changes(&self, health: &mut HostHealth) {
+        if self.report.failure.is_none() {
+            health.guest_changes.clone_from(&self.guest_changes);
+            health.file_edits.clone_from(&self.file_edits.edits);
+            health.earlier_config.clone_from(&self.file_edits.earlier_config);
+        }
     }
 
     /// Collects a result, and starts the next poll if it is due. Call during stages too.
@@ -61,6 +67,7 @@ impl HistoryMonitor {
             }
             self.details = recorder.details();
             self.guest_changes = recorder.guest_changes();
+            self.file_edits = recorder.file_edits.clone();
             (self.own, self.recorder, self.report) = (recorder.announcement(), recorder, report);
         }
         self.exchange.tell(env, self.own.clone());

@@ -250,7 +250,7 @@ impl Monitors {
         health.known_copy = self.copy.known_copy();
         let old_ids = self.rebuild.sightings().into_iter().flat_map(|it| &it.machine_ids);
         health.old_machine_ids = old_ids.filter(|id| id.len() <= 64).take(256).cloned().collect();
-        health.guest_changes = self.history.guest_changes().to_vec();
+        self.history.add_changes(&mut health);
         health.booted_at = self.boot.booted_at();
         health.pve_version.clone_from(&env.identity.installed.pve_manager);
         health.trials = self.trials.answer();

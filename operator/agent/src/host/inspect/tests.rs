@@ -82,3 +82,15 @@ fn a_check_on_guests_that_lacks_its_input_says_so() {
     fake.world().inject(Fault::ProcessesUnreadable);
     assert!(unchecked().contains("cannot read the processes of its guests"));
 }
+
+#[test]
+fn a_link_that_a_backup_fills_proves_nothing_about_the_mtu() {
+    let measured = |answered, micros| Measured {
+        sent: 140,
+        round_trips_us: vec![micros; answered],
+        large: None,
+    };
+    assert!(!is_congested(&measured(140, 200)));
+    assert!(is_congested(&measured(136, 200)));
+    assert!(is_congested(&measured(140, 40_000)));
+}

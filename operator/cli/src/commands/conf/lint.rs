@@ -3,13 +3,13 @@
 use anyhow::{Context as _, Result, bail};
 use clap::Args as ClapArgs;
 use pvecm_core::conf;
-use pvecm_core::conf::encoding::{self, Encoding};
 use pvecm_core::conf::lint::{self, Code, Effect, Finding, Reader};
 use pvecm_core::pve::datacenter;
 
 use super::Verdict;
 use super::output::{self, Format, Text, Tone};
 use crate::input::Input;
+use crate::input::encoding::{self, Encoding};
 
 /// Check a corosync.conf for content that is rejected, misread or harmful.
 ///

@@ -6,7 +6,6 @@ use pvecm_core::pve::references::ReferenceKind;
 use pvecm_core::rollout::maintenance::outlook::Outlook;
 use pvecm_core::rollout::maintenance::placement::Placer;
 use pvecm_core::rollout::maintenance::{Options, harm};
-use pvecm_core::situation::guest_table::named_guests;
 
 use crate::source::live::{self, ClusterSnapshot};
 
@@ -78,7 +77,7 @@ pub fn drain_effects(snapshot: &ClusterSnapshot, node: &str, options: Options) -
     let outlook = outlook(snapshot, node).unwrap_or_default();
     let movable = movable_by_ha(&outlook);
     if options.no_ha && !movable.is_empty() {
-        let guests = named_guests(&movable);
+        let guests = snapshot.guest_table().named(&movable);
         lines.push(format!("without its maintenance mode, HA may undo the drain of {guests}"));
     }
     lines.extend(outlook.unmovable.into_iter().map(|guests| guests.message));
@@ -135,6 +134,8 @@ fn hindered(snapshot: &ClusterSnapshot, node: &str) -> Vec<String> {
             by_reason.entry(first.to_string()).or_default().insert(guest.id);
         }
     }
-    let line = |(why, ids)| format!("the drain may leave {}, because {why}", named_guests(ids));
+    let line = |(why, ids)| {
+        format!("the drain may leave {}, because {why}", snapshot.guest_table().named(ids))
+    };
     by_reason.iter().map(line).collect()
 }

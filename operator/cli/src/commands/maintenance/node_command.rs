@@ -3,10 +3,10 @@
 use std::io;
 use std::process::ExitStatus;
 
+use pvecm_core::ids::text::shell;
 use tokio::process::Command;
 
 use crate::output;
-use crate::output::command_line::quoted;
 use crate::provision::ssh::cluster_trust;
 
 pub const ADDRESS: &str = "{address}";
@@ -61,7 +61,7 @@ impl NodeCommand {
 
     /// The command, quoted for a shell.
     pub fn line(&self) -> String {
-        self.words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
+        shell::line(&self.words)
     }
 
     /// The inner error says that the program could not be started.

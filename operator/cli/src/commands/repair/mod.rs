@@ -115,7 +115,8 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let snapshot = editor.snapshot().await?;
     refuse_beside_old_disk(&snapshot.cluster)?;
     let mut missing = Missing::default();
-    if args.standalone.is_empty() {
+    // `--yes` alone decides nothing about a missing node.
+    if args.standalone.is_empty() && (named.is_some() || !args.yes) {
         missing = Box::pin(Missing::ask(&editor, &snapshot, named, args.yes)).await?;
         Box::pin(missing.prepare(&editor, &args.reinstalled, args.yes, connection)).await?;
     }
@@ -123,7 +124,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     interruption::leaves(
         "only a repair that you have approved goes on; run the command again for the others",
     );
-    let verdict = Box::pin(repair_from(&editor, args, &missing)).await?;
+    let verdict = Box::pin(repair_from(&editor, args, &missing, snapshot)).await?;
     for host in missing.reinstalled.iter().filter(|_| verdict == Verdict::Fine) {
         Box::pin(reinstalled::offer_start(&editor, &live::node_name(host), args.yes)).await?;
     }
@@ -162,11 +163,15 @@ fn refuse_beside_old_disk(cluster: &PveCluster) -> anyhow::Result<()> {
 
 /// Like [`run`], for a cluster that is known. It logs in to no host.
 pub async fn repair(editor: &Editor, args: &Args) -> anyhow::Result<Verdict> {
-    Box::pin(repair_from(editor, args, &Missing::default())).await
+    Box::pin(repair_from(editor, args, &Missing::default(), editor.snapshot().await?)).await
 }
 
-async fn repair_from(editor: &Editor, args: &Args, missing: &Missing) -> anyhow::Result<Verdict> {
-    let mut snapshot = editor.snapshot().await?;
+async fn repair_from(
+    editor: &Editor,
+    args: &Args,
+    missing: &Missing,
+    mut snapshot: ClusterSnapshot,
+) -> anyhow::Result<Verdict> {
     let mut mandate = Mandate::for_missing(missing);
     let has_acted = !args.standalone.is_empty() || mandate.names_nodes();
     if !args.standalone.is_empty() {

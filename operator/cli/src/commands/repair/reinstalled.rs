@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use pvecm_core::ids::NodeName;
-use pvecm_core::situation::guest_table::named_guests;
 use pvecm_crds::PveHost;
 
 use crate::commands::host::upgrade::log_in;
@@ -125,8 +124,9 @@ pub async fn offer_start(editor: &Editor, node: &str, is_agreed: bool) -> anyhow
     let guests = off(&snapshot);
     let host = snapshot.hosts.values().find(|host| node_name(host) == node);
     let Some(host) = host.filter(|_| !guests.is_empty()) else { return Ok(()) };
+    let table = snapshot.guest_table();
     let ids = guests.iter().map(u32::to_string).collect::<Vec<_>>().join(",");
-    output::say(format!("{node} does not run {}, in spite of `onboot`.", named_guests(&guests)))?;
+    output::say(format!("{node} does not run {}, in spite of `onboot`.", table.named(&guests)))?;
     let question = format!("Are the storages of {node} back, so that it can start them now?");
     if is_agreed || user::confirm(&question)? != Some(true) {
         return output::say(format!(
@@ -137,9 +137,9 @@ pub async fn offer_start(editor: &Editor, node: &str, is_agreed: bool) -> anyhow
     let are_on = |snapshot: &ClusterSnapshot| off(snapshot).is_empty();
     let left = off(&wait::until("the guests", STARTED_WITHIN, || editor.snapshot(), are_on).await?);
     if !left.is_empty() {
-        refuse!("{node} has not started {}; read its task log", named_guests(&left));
+        refuse!("{node} has not started {}; read its task log", table.named(&left));
     }
-    output::say(format!("{node} runs {} again", named_guests(&guests)))
+    output::say(format!("{node} runs {} again", table.named(&guests)))
 }
 
 async fn open(host: &PveHost) -> anyhow::Result<Session> {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use age::secrecy::ExposeSecret as _;
 use age::x25519::Identity;
 use anyhow::{Context as _, bail, ensure};
+use pvecm_core::ids::text::decode;
 use pvecm_core::pve::outside_copy::sheet::{Sheet, key_name, owner_lines};
 use pvecm_crds::PveCluster;
 use pvecm_crds::outside_copy::{KnownCopy, OutsideCopy};
@@ -201,7 +202,7 @@ impl OwnKey {
 }
 
 fn find_key(file: &[u8], copy: &OutsideCopy) -> anyhow::Result<Identity> {
-    let text = String::from_utf8_lossy(file);
+    let text = decode(file);
     let mut keys = text.lines().filter_map(|line| line.trim().parse::<Identity>().ok());
     keys.find(|key| key.to_public().to_string() == copy.recipient).with_context(|| {
         format!(

@@ -6,6 +6,7 @@ use anyhow::{Context as _, ensure};
 use ipnet::IpNet;
 use jiff::Timestamp;
 use kube::Api;
+use pvecm_core::ids::text::shell;
 use pvecm_crds::cluster::{Link, Node};
 use pvecm_crds::host::Role;
 use pvecm_crds::spec::file::without_defaults;
@@ -54,7 +55,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     ensure!(
         valid == name,
         "a cluster's name has up to 15 lower-case letters, digits and dashes; run `{}`",
-        command_line::typed().replacen(&command_line::quoted(name), valid, 1)
+        command_line::typed().replacen(&shell::word(name), valid, 1)
     );
     let (client, namespace) = connection.connect().await?;
     let object = |spec| {

@@ -6,11 +6,11 @@ use anyhow::{Context as _, ensure};
 use ipnet::IpNet;
 use pvecm_crds::PveClusterSpec;
 
-use super::interfaces::InterfaceFlags;
+use super::interfaces::{Hosts, InterfaceFlags};
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::EditFlags;
-use crate::exit::Verdict;
+use crate::exit::{Verdict, refuse};
 use crate::output;
 
 /// corosync has links 0 to 7.
@@ -109,12 +109,16 @@ impl NetworkArg {
         Self { cidr, interface: InterfaceFlags { interface, mtu: None } }
     }
 
-    pub fn add_link(&self, spec: &mut PveClusterSpec) -> anyhow::Result<()> {
+    pub fn add_link(&self, spec: &mut PveClusterSpec, hosts: &Hosts) -> anyhow::Result<()> {
         let cidr = self.cidr;
         let numbers = spec.link_numbers();
-        self.interface.edit(spec, &cidr.to_string());
+        let before = spec.networks.clone();
+        self.interface.edit(spec, &cidr.to_string(), hosts)?;
         // A second run follows the change of the first.
         if let Some(number) = link_in(spec, cidr) {
+            if spec.networks != before {
+                refuse!("link {number} uses {cidr} already; choose another network");
+            }
             output::note(format!("link {number} uses {cidr} already, so no link is added"));
             return Ok(());
         }
@@ -138,14 +142,14 @@ impl Command {
         | Self::Move { flags, .. }
         | Self::Remove { flags, .. }
         | Self::Prefer { flags, .. }) = &self;
-        Editor::edit(connection, flags, |spec, _| self.edit(spec)).await
+        Editor::edit(connection, flags, |spec, now| self.edit(spec, &now.hosts)).await
     }
 
-    pub(super) fn edit(&self, spec: &mut PveClusterSpec) -> anyhow::Result<()> {
+    pub(super) fn edit(&self, spec: &mut PveClusterSpec, hosts: &Hosts) -> anyhow::Result<()> {
         match self {
-            Self::Add { network, .. } => network.add_link(spec)?,
+            Self::Add { network, .. } => network.add_link(spec, hosts)?,
             Self::Move { link, network: NetworkArg { cidr, interface }, .. } => {
-                interface.edit(spec, &cidr.to_string());
+                interface.edit(spec, &cidr.to_string(), hosts)?;
                 spec.set_link_network(link.number(spec)?, *cidr);
             }
             Self::Remove { link, .. } => {

@@ -5,19 +5,20 @@ use pvecm_crds::PveClusterSpec;
 use pvecm_crds::cluster::Drift;
 use pvecm_crds::spec::{Coverage, overlay};
 
+use super::undo::Undo;
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::EditFlags;
 use crate::exit::Verdict;
 use crate::source::live::ClusterSnapshot;
-use crate::source::present;
+use crate::source::{manual_edits, present};
 
 /// The `manual-edit` commands.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
     /// Copy what corosync.conf and datacenter.cfg have now into the spec.
     Keep(EditFlags),
-    /// Write what the spec says back into those files.
+    /// Write what the spec says back into those files, or take back the last edit of a setting that it lacks.
     Revert(EditFlags),
 }
 
@@ -38,8 +39,17 @@ pub fn keep_present(spec: &mut PveClusterSpec, snapshot: &ClusterSnapshot) -> an
     Ok(())
 }
 
-/// The spec stays as it is, because the operator has planned the correction already.
-pub fn revert(_: &mut PveClusterSpec, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
+/// If the spec has the edited setting, the operator has planned the correction already. Otherwise the
+/// spec gets the value from before the last manual edit.
+pub fn revert(spec: &mut PveClusterSpec, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
+    let observed = snapshot.observed();
+    let has_drift = snapshot.cluster.reported().is_some_and(|status| !status.drift.is_empty());
+    let present = observed.file_in_force().and_then(|file| file.text.as_deref());
+    if let Some((before, after)) = manual_edits::before_last(snapshot).zip(present)
+        && !has_drift
+    {
+        return Undo::between(before, after, &observed.hosts)?.edit(spec);
+    }
     let reverts = snapshot.cluster.spec.rollout.drift == Drift::Correct;
     ensure!(
         reverts,

@@ -4,7 +4,7 @@ use clap::ArgGroup;
 use pvecm_crds::PveClusterSpec;
 use pvecm_crds::cluster::{Transfer, TransferType};
 
-use super::interfaces::InterfaceFlags;
+use super::interfaces::{Hosts, InterfaceFlags};
 use super::links;
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
@@ -41,22 +41,19 @@ fn network(text: &str) -> Result<String, &'static str> {
 impl Migration {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         let Self::Set { flags, .. } = &self;
-        Editor::edit(connection, flags, |spec, _| {
-            self.edit(spec);
-            Ok(())
-        })
-        .await
+        Editor::edit(connection, flags, |spec, now| self.edit(spec, &now.hosts)).await
     }
 
-    pub(super) fn edit(&self, spec: &mut PveClusterSpec) {
+    pub(super) fn edit(&self, spec: &mut PveClusterSpec, hosts: &Hosts) -> anyhow::Result<()> {
         let Self::Set { network, kind, interface, .. } = self;
         if let Some(network) = network {
-            interface.edit(spec, network);
+            interface.edit(spec, network, hosts)?;
         }
         let old = spec.migration.take();
         let was_insecure = old.as_ref().is_some_and(|old| old.kind == TransferType::Insecure);
         let is_insecure = kind.as_ref().map_or(was_insecure, |kind| kind == "insecure");
         let kind = if is_insecure { TransferType::Insecure } else { TransferType::Secure };
         spec.migration = Some(Transfer::of_type(kind, network.clone().or_else(|| old?.network)));
+        Ok(())
     }
 }

@@ -25,10 +25,15 @@ fn written(spec: PveClusterSpec) -> Value {
 
 fn after(spec: Value, line: &str) -> Result<Value, String> {
     let mut spec = typed(spec);
+    let host = json!({"metadata": {"name": "n1"}, "spec": {}, "status": {"hostname": "n1",
+        "addresses": [{"interface": "eno3", "cidr": "10.3.0.1/24"}]}});
+    let hosts = [("n1".parse().unwrap(), serde_json::from_value(host).unwrap())].into();
     let parsed = Line::try_parse_from(["pvecm"].into_iter().chain(line.split(' ')));
     match parsed.map_err(|error| error.to_string())?.command {
-        SpecCommand::Link(command) => command.edit(&mut spec).map_err(|error| error.to_string())?,
-        SpecCommand::Migration(command) => command.edit(&mut spec),
+        SpecCommand::Link(command) => {
+            command.edit(&mut spec, &hosts).map_err(|error| error.to_string())?;
+        }
+        SpecCommand::Migration(command) => command.edit(&mut spec, &hosts).unwrap(),
         SpecCommand::Accept(args) => {
             args.edit(&mut spec, &crashes()).map_err(|error| error.to_string())?;
         }
@@ -58,6 +63,10 @@ fn a_wrong_link_or_network_is_named() {
     assert_eq!(error("link move 3 10.1.0.0/24"), "the cluster has no link 3; its links are 0");
     assert!(error("link remove 0").starts_with("link 0 is the only link"));
     assert!(error("link add 10.1.0.0").contains("expected a network such as"));
+    assert!(error("link add 10.0.0.0/24 --interface eno2").starts_with("link 0 uses 10.0.0.0/24"));
+    assert!(
+        error("link add 10.3.0.0/24 --interface eno2").starts_with("n1 has 10.3.0.1/24 on eno3")
+    );
 }
 
 #[test]

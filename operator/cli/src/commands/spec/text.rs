@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, ensure};
+use pvecm_core::ids::text::shell;
 use pvecm_crds::spec::file::states_pause;
 use pvecm_crds::yaml;
 
@@ -69,7 +70,7 @@ pub async fn edit(args: &Args, connection: &Connection) -> anyhow::Result<Verdic
     if args.apply.dry_run || !matches!(result, Ok(Verdict::Fine)) {
         output::note(format!(
             "your edit is kept; apply it with `kubectl pvecm apply -f {}`",
-            path.keep()?.display()
+            shell::word(&path.keep()?.to_string_lossy())
         ));
     }
     result

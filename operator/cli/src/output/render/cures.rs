@@ -1,8 +1,8 @@
 //! Puts the steps of a blocked plan into the terms of a short command: flags and commands, not fields.
 
+use crate::output;
+use pvecm_core::ids::text::shell;
 use pvecm_core::reason::{Cure, Means, Step};
-
-use crate::output::command_line::quoted;
 
 /// A blocked plan for the user of a short command.
 #[derive(Debug, PartialEq, Eq)]
@@ -41,9 +41,11 @@ fn short_form(cure: &Cure) -> Option<ShortForm> {
         _ => otherwise.to_owned(),
     };
     let each = |flag: &str| match cure {
-        Cure::Add { entries, .. } => {
-            entries.iter().map(|it| format!("{flag} {}", quoted(it))).collect::<Vec<_>>().join(" ")
-        }
+        Cure::Add { entries, .. } => entries
+            .iter()
+            .map(|it| format!("{flag} {}", shell::word(it)))
+            .collect::<Vec<_>>()
+            .join(" "),
         _ => String::new(),
     };
     Some(match (list, rest) {
@@ -94,7 +96,11 @@ pub fn advice(steps: &[Step], typed: &str) -> Advice {
             {
                 let flag = words.split(' ').next().unwrap_or_default().to_owned();
                 flags.extend((!flags.contains(&words)).then_some(words));
-                format!("pass {flag}")
+                if output::is_diverted() && flag == "--interface" {
+                    "name the interface in the form".to_owned()
+                } else {
+                    format!("pass {flag}")
+                }
             }
             Some(ShortForm::Flags(commands, words)) => {
                 format!("use `{}` with {words}", commands[0])

@@ -5,7 +5,9 @@ use jiff::{Timestamp, Zoned};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::health::Code;
 use pvecm_crds::cluster::PveClusterStatus;
+use pvecm_crds::file_edit::FileEdit;
 use pvecm_crds::problem::Problem;
+use pvecmctl::time::zone;
 
 use crate::output::{Text, Tone};
 
@@ -34,10 +36,11 @@ pub fn cause(status: &PveClusterStatus) -> Option<String> {
     Some(if others.is_empty() { cause } else { format!("{cause}, and {} more", others.len()) })
 }
 
-/// The local time of a moment. Today's date is left out.
+/// The local time of a moment, with its zone. Today's date is left out.
 pub fn clock(Time(time): &Time, now: &Zoned) -> String {
     let time = time.to_zoned(now.time_zone().clone());
-    time.strftime(if time.date() == now.date() { "%H:%M" } else { "%Y-%m-%d %H:%M" }).to_string()
+    let format = if time.date() == now.date() { "%H:%M" } else { "%Y-%m-%d %H:%M" };
+    format!("{} {}", time.strftime(format), zone(&time))
 }
 
 /// The time between two moments, in the largest unit that fits twice.
@@ -67,7 +70,19 @@ pub fn add<'a>(text: &mut Text, problems: impl IntoIterator<Item = &'a Problem>,
     for problem in problems {
         let Problem { code, headline, evidence, .. } = problem;
         text.evidence(0, &format!("{headline}{}. {evidence} ({code})", since(problem, now)));
+        add_recent_edits(text, problem, now);
         text.indented(format!("Next: {}", problem.next));
+    }
+}
+
+/// The sentences about an edit that came before a problem.
+pub fn recent_edit(edit: &FileEdit, now: &Zoned) -> String {
+    format!("At {}, {edit}. To take it back, {}.", clock(&edit.time, now), edit.undo)
+}
+
+fn add_recent_edits(text: &mut Text, problem: &Problem, now: &Zoned) {
+    for edit in &problem.recent_edits {
+        text.indented(format!("Recent edit: {}", recent_edit(edit, now)));
     }
 }
 
@@ -99,8 +114,9 @@ pub fn add_risks(text: &mut Text, problems: &[Problem]) {
         text.blank();
         text.styled(Tone::Heading, "Risks (to live with one, run `kubectl pvecm accept CODE`)");
     }
-    for Problem { code, headline, evidence, next, .. } in risks {
+    for risk @ Problem { code, headline, evidence, next, .. } in risks {
         text.evidence(0, &format!("{headline} ({code}). {evidence}"));
+        add_recent_edits(text, risk, &now());
         text.indented(format!("Next: {next}"));
     }
 }
@@ -183,7 +199,7 @@ mod tests {
         let mut text = Text::default();
         add(&mut text, faults(&status(fake::with_dead_node())), &at("2026-01-01T14:08:30Z"));
         let expected = "\
-n3 is offline since 14:02 (6 min). It answers on no link, and its agent is silent. (NodeOffline)
+n3 is offline since 14:02 UTC (6 min). It answers on no link, and its agent is silent. (NodeOffline)
   Next: switch it on
 ";
         assert_eq!(text.to_string(), expected);
@@ -201,8 +217,8 @@ n3 is offline since 14:02 (6 min). It answers on no link, and its agent is silen
         let now = at("2026-01-01T14:03:00Z");
         let rows = history(&status, &now).into_iter().map(|it| history_row(it, &now).join(" | "));
         let expected = [
-            "14:02 | not yet | 60 s | n3 is offline",
-            "2025-12-20 09:00 | 2025-12-20 12:00 | 3 h | Link 1 of n2 is down",
+            "14:02 UTC | not yet | 60 s | n3 is offline",
+            "2025-12-20 09:00 UTC | 2025-12-20 12:00 UTC | 3 h | Link 1 of n2 is down",
         ];
         assert_eq!(rows.collect::<Vec<_>>(), expected);
     }

@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use super::action::Action;
+use super::action::{Action, Kind};
 use crate::connection::online;
 use crate::dialogue::user::{self, Progress, Question, ShownPlan, User};
 use crate::exit::failure::describe;
@@ -152,7 +152,11 @@ impl Runs {
         let Job { cluster, action, user: name, command } = job;
         let (sender, events) = mpsc::unbounded_channel();
         let user = PageUser { name, command, events: sender };
-        thread::Builder::new().stack_size(STACK_BYTES).spawn(move || user.carry_out(task))?;
+        // These take their edit of the spec back at the end, and each of their waits has a limit.
+        let must_end = matches!(action.kind, Kind::RestoreGuest | Kind::AddLink);
+        thread::Builder::new()
+            .stack_size(STACK_BYTES)
+            .spawn(move || user.carry_out(task, must_end))?;
         let started = Timestamp::now();
         let entries = Vec::new();
         let first = Transcript { id, cluster, action, started, entries, phase: Phase::Working };
@@ -187,8 +191,8 @@ struct PageUser {
 }
 
 impl PageUser {
-    /// The task is dropped at its next wait after the supervisor has ended.
-    fn carry_out(self, task: impl AsyncFnOnce() -> anyhow::Result<Verdict>) {
+    /// The task is dropped at its next wait after the supervisor has ended, unless it `must_end`.
+    fn carry_out(self, task: impl AsyncFnOnce() -> anyhow::Result<Verdict>, must_end: bool) {
         let events = self.events.clone();
         let show = move |text: &Text| drop(events.send(Event::Shown(Entry::Text(text.clone()))));
         let dialogue =
@@ -196,7 +200,7 @@ impl PageUser {
         let result = online(Box::pin(async {
             tokio::select! {
                 biased;
-                () = self.events.closed() => Ok(Verdict::Findings),
+                () = self.events.closed(), if !must_end => Ok(Verdict::Findings),
                 result = dialogue => result,
             }
         }));

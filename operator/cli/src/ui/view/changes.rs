@@ -7,16 +7,18 @@ use pvecm_crds::change::{Outcome, Risk};
 use pvecm_crds::condition::kind;
 
 use super::buttons::Buttons;
-use super::widgets::{ago, card, notice, prose, table};
+use super::widgets::{ago, card, notice, plain, prose, table};
 use crate::dialogue::earlier::Earlier;
 use crate::output::render::affected;
+use crate::output::render::problems::{clock, now};
 use crate::source::live::{ClusterSnapshot, condition, released};
+use crate::source::manual_edits;
 use crate::ui::action::Kind;
 use crate::ui::page::ClusterId;
 use crate::ui::state::{State, Tone};
 
 pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
-    html! { div.wide { (last_edit(buttons, snapshot)) (list(buttons.id, &snapshot.changes)) } }
+    html! { div.wide { (last_edit(buttons, snapshot)) (by_hand(buttons, snapshot)) (list(buttons.id, &snapshot.changes)) } }
 }
 
 /// Undo for an edit that is recorded or unfinished, and Retry after a failure.
@@ -34,6 +36,29 @@ fn last_edit(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
     };
     let is_offered = buttons.are_shown() && (has_failed || earlier.last().is_some());
     html! { @if is_offered { (card("last-edit", "Last edit", &content)) } }
+}
+
+/// The manual edits of corosync.conf. The last one can be taken back.
+fn by_hand(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
+    let edits = manual_edits::all(snapshot);
+    let can_revert = manual_edits::before_last(snapshot).is_some();
+    let now = now();
+    let rows = html! {
+        @for (at, edit) in edits.iter().enumerate() {
+            tr {
+                th scope="row" { time datetime=(edit.time.0) { (clock(&edit.time, &now)) } }
+                td { (plain(edit.node.as_deref().unwrap_or_default())) }
+                td.summary {
+                    div.spread {
+                        div { @for key in &edit.keys { div { (plain(key)) } } }
+                        @if at == 0 && can_revert { (buttons.one(Kind::RevertEdit)) }
+                    }
+                }
+            }
+        }
+    };
+    let content = table(&["Time", "Node", "Difference"], &rows);
+    html! { @if !edits.is_empty() { (card("manual-edits", "Manual edits of corosync.conf", &content)) } }
 }
 
 /// `changes` has the oldest first.

@@ -3,11 +3,12 @@
 use maud::{Markup, html};
 use pvecm_core::conf::lint::{Effect, Finding, Reader, lint};
 use pvecm_core::conf::{Document, Overview};
+use pvecm_core::ids::text::escape;
 
 use super::diagram;
 use super::widgets::{card, icon, plain, prose, table, verbatim};
 use crate::commands::conf::lint::verdict;
-use crate::output::{escape, terms};
+use crate::output::terms;
 use crate::ui::state::Tone;
 use crate::ui::topology::Topology;
 

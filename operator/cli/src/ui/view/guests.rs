@@ -54,7 +54,7 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, search: &str) -> M
         @if found.is_empty() {
             p { "None of the last " (changes.len()) " changes is of such a guest." }
         } @else {
-            (table(&["Guest", "Node", &format!("Time ({})", now.strftime("%Z")), "Change"], &rows))
+            (table(&["Guest", "Node", "Time", "Change"], &rows))
         }
         p.hint { (prose(&source)) }
     };

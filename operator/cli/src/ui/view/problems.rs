@@ -15,6 +15,7 @@ use crate::dialogue::earlier::Earlier;
 use crate::output::render::problems as words;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::{Action, Kind};
+use crate::ui::guest_history::offer_for;
 use crate::ui::page::ClusterId;
 use crate::ui::state::Tone;
 
@@ -24,11 +25,11 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
     let problems = status.map(|it| it.problems.as_slice()).unwrap_or_default();
     let reboots: Vec<_> = problems.iter().filter(|it| it.is_event()).collect();
     let parts = [
-        list(buttons, "faults", &status.map(words::incidents).unwrap_or_default()),
+        list(buttons, snapshot, "faults", &status.map(words::incidents).unwrap_or_default()),
         attention(buttons, snapshot),
-        list(buttons, "reboots", &reboots),
+        list(buttons, snapshot, "reboots", &reboots),
     ];
-    let risks = list(buttons, "risks", &words::risks(problems));
+    let risks = list(buttons, snapshot, "risks", &words::risks(problems));
     let heading = match (parts.iter().all(|part| part.0.is_empty()), risks.0.is_empty()) {
         (true, true) => return html! {},
         (true, false) => "Risks",
@@ -38,7 +39,12 @@ pub fn view(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
     card("news", heading, &html! { @for part in &parts { (part) } (risks) })
 }
 
-fn list(buttons: Buttons<'_>, id: &str, problems: &[&Problem]) -> Markup {
+fn list(
+    buttons: Buttons<'_>,
+    snapshot: &ClusterSnapshot,
+    id: &str,
+    problems: &[&Problem],
+) -> Markup {
     let now = words::now();
     let tone = |problem: &Problem| match problem.severity {
         Severity::Critical => Tone::Bad,
@@ -54,8 +60,19 @@ fn list(buttons: Buttons<'_>, id: &str, problems: &[&Problem]) -> Markup {
                 } @else {
                     @for line in problem.evidence.lines() { p { (buttons.verbatim_sentence(line)) } }
                 }
+                @for edit in &problem.recent_edits {
+                    p.next { strong { "Recent edit " } (prose(&words::recent_edit(edit, &now))) }
+                }
                 div.spread.steps {
-                    p.next { strong { "Next step " } (buttons.next_step(problem)) }
+                    p.next {
+                        strong { "Next step " }
+                        @if let Some(offer) = offer_for(snapshot, problem).filter(|_| buttons.are_shown()) {
+                            (buttons.one(Action::from(Kind::RestoreGuest).with("offer", offer)))
+                            " shows the configuration that was deleted, and asks you first."
+                        } @else {
+                            (buttons.next_step(problem))
+                        }
+                    }
                     (buttons.alternatives(problem))
                 }
             }

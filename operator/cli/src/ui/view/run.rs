@@ -98,7 +98,8 @@ fn controls(buttons: Buttons<'_>, run: &Transcript, screen: &Screen<'_>) -> Mark
     let address = |view| buttons.id.page(view).href();
     let own = address(View::Run { id: run.id });
     let kind = run.action.kind;
-    let is_about_plan = !screen.is_answered && screen.plan.is_some_and(|it| !it.plan.stopped);
+    let has_plan = screen.plan.is_some_and(|it| !it.plan.stopped) || kind == Kind::RestoreGuest;
+    let is_about_plan = !screen.is_answered && has_plan;
     html! {
         @match &run.phase {
             // With its own ID, a new question does not inherit the focus of the last one.

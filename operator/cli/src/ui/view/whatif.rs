@@ -3,7 +3,7 @@
 use kube::ResourceExt as _;
 use maud::{Markup, html};
 use pvecm_core::conf::{Document, Overview};
-use pvecm_core::whatif::{Asked, Part};
+use pvecm_core::whatif::{Asked, GuestResult, Part};
 
 use super::diagram;
 use super::votes::Votes;
@@ -77,8 +77,11 @@ fn form(page: &Page, topology: &Topology, asked: &Asked) -> Markup {
     }
 }
 
-const fn state(failure: &FailureResult) -> State {
+fn state(failure: &FailureResult) -> State {
+    let has = |result| failure.guests.iter().any(|guests| guests.result == result);
     match (failure.survived, failure.split_brain) {
+        (true, _) if has(GuestResult::Down) => State::new(Tone::Warning, "Guests go down"),
+        (true, _) if has(GuestResult::Uncertain) => State::new(Tone::Warning, "Guests may go down"),
         (true, _) => State::new(Tone::Good, "Survived"),
         (false, true) => State::new(Tone::Bad, "Split brain"),
         (false, false) => State::new(Tone::Bad, "Not survived"),

@@ -3,9 +3,10 @@
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use maud::{Markup, html};
+use pvecm_core::ids::text::escape;
 
 use crate::output::render::problems::span;
-use crate::output::{escape, terms};
+use crate::output::terms;
 use crate::ui::state::{State, Tone};
 
 impl Tone {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use pvecm_core::conf::Config;
 use pvecm_core::health::{
@@ -12,6 +12,7 @@ use pvecm_core::health::{
 use pvecm_core::reason::Means;
 use pvecm_core::rollout::{Status, WaitReason};
 use pvecm_crds::PveCluster;
+use pvecm_crds::file_edit::FileEdit;
 use pvecm_crds::problem::Problem;
 
 use super::trials;
@@ -19,6 +20,8 @@ use crate::cluster_controller::read::Observation;
 
 const MOST_LISTED: usize = 64;
 const MOST_IN_HISTORY: usize = 100;
+/// The time of an edit is from a node's clock, and that of a problem from the operator's.
+const CLOCKS_DIFFER: SignedDuration = SignedDuration::from_secs(5);
 
 /// The list for the status.
 #[derive(Debug, Default)]
@@ -140,6 +143,7 @@ impl Problems {
         problems.listed.extend(kept.into_iter().cloned());
         problems.listed.sort_by_key(|it| it.severity);
         problems.listed.truncate(MOST_LISTED);
+        add_recent_edits(&mut problems.listed, seen);
         problems.history = with_ended(history, &ended, now.time);
         problems
     }
@@ -158,6 +162,18 @@ fn list_entry(
     entry.since = before.map_or(Some(began), |it| it.since.clone());
     entry.severity = problem.severity_after(time_listed(&entry, now));
     entry
+}
+
+/// Each host records all edits, so the one that has seen the newest counts.
+fn add_recent_edits(problems: &mut [Problem], seen: &Observation) {
+    let of_hosts = seen.hosts.values().filter_map(|it| it.status.as_ref()?.health.as_ref());
+    let lists = of_hosts.map(|health| health.file_edits.as_slice()).rev();
+    let edits = lists.max_by_key(|edits| edits.first().map(|edit| &edit.time)).unwrap_or_default();
+    for problem in problems {
+        let Some(Time(since)) = problem.since else { continue };
+        let [from, to] = [since - FileEdit::LEAD, since + CLOCKS_DIFFER];
+        problem.recent_edits = FileEdit::related(edits, Code::named(&problem.code), from, to);
+    }
 }
 
 fn time_listed(problem: &Problem, now: Timestamp) -> Duration {
@@ -211,7 +227,7 @@ fn with_ended(history: &[Problem], ended: &[&Problem], now: Timestamp) -> Vec<Pr
         if entry.is_event() {
             entry.until.clone_from(&entry.since);
         } else {
-            (entry.evidence, entry.next, entry.steps) = Default::default();
+            (entry.evidence, entry.next, entry.steps, entry.recent_edits) = Default::default();
             entry.until = Some(seconds(now, Duration::ZERO));
         }
         entry

@@ -7,7 +7,7 @@ use crate::pve::guest_needs::NeedKind;
 use crate::pve::ha::HaState;
 use crate::reason::code::{Code, Effect, Severity};
 use crate::reason::{Means, STEP};
-use crate::situation::guest_table::{Guest, Hindrance, Recovery, named_guests};
+use crate::situation::guest_table::{Guest, Hindrance, Recovery};
 use crate::situation::problem::{Problem, Subject, listed};
 use crate::whatif::guests_of_failed_node;
 
@@ -37,7 +37,7 @@ pub(super) fn add_effects(cluster: &Cluster<'_>, problems: &mut [Problem]) {
             .into_iter()
             .partition(|member| is_loss || is_cause && problem.subject.concerns(member.name()));
         fenced = others;
-        problem.evidence += &of_reset(&its).unwrap_or_default();
+        problem.evidence += &of_reset(cluster, &its).unwrap_or_default();
     }
 }
 
@@ -45,7 +45,7 @@ pub(super) fn add_effects(cluster: &Cluster<'_>, problems: &mut [Problem]) {
 fn of_absent_node(cluster: &Cluster<'_>, node: &str) -> Option<String> {
     let guests: BTreeSet<u32> = cluster.guests.guests_of(node)?.iter().map(|it| it.id).collect();
     guests.first()?;
-    let mut text = format!(" It has {}.", named_guests(&guests));
+    let mut text = format!(" It has {}.", cluster.guests.named(&guests));
     // Without quorum no guest starts, which the problem says already.
     if let Some(main) = cluster.main_partition().filter(|main| main.quorate) {
         let inside = cluster.members.iter().filter(|it| main.members.contains(&it.node.id));
@@ -63,14 +63,14 @@ fn of_absent_node(cluster: &Cluster<'_>, node: &str) -> Option<String> {
 }
 
 /// HA's files still show an open watchdog after the reset, but no guest runs then.
-fn of_reset(nodes: &[Member<'_>]) -> Option<String> {
+fn of_reset(cluster: &Cluster<'_>, nodes: &[Member<'_>]) -> Option<String> {
     let running = nodes.iter().filter_map(|member| member.health?.running_guests.as_ref());
     let guests: BTreeSet<u32> = running.flatten().copied().collect();
     guests.first()?;
     Some(format!(
         " HA's watchdog resets {} about 60 s after the loss of quorum, which stops {}.",
         listed(nodes.iter().map(Member::name)),
-        named_guests(&guests)
+        cluster.guests.named(&guests)
     ))
 }
 
@@ -106,8 +106,8 @@ pub(super) fn risks(cluster: &Cluster<'_>) -> Vec<Problem> {
 
 /// All guests of the groups, and a sentence for each of the first groups. `None` without a group.
 fn describe(groups: &Groups<'_>) -> Option<(String, String)> {
-    groups.first_key_value()?;
-    let named = |guests: &[Guest<'_>]| named_guests(&guests.iter().map(|it| it.id).collect());
+    let table = groups.values().flatten().next()?.table;
+    let named = |guests: &[Guest<'_>]| table.named(&guests.iter().map(|it| it.id).collect());
     let sentences = groups.iter().take(MOST_SENTENCES);
     let sentences: Vec<_> =
         sentences.map(|(why, it)| format!("For {}, {why}.", named(it))).collect();

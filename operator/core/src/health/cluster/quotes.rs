@@ -90,7 +90,9 @@ fn warnings<'a>(cluster: &Cluster<'a>, problem: &Problem) -> Vec<(&'a str, &'a W
     let (mut members, others): (Vec<_>, Vec<_>) = cluster.members.iter().copied().partition(is_own);
     let is_of_paths =
         matches!(problem.code, Code::LinkBlocked | Code::LinkDown | Code::NodeNotConnected);
-    if is_of_paths && subject.peer.is_none() {
+    // A node whose corosync stands still loses the others' packets, but its own link looks sound.
+    let is_degraded = matches!(problem.code, Code::LinkLossy | Code::LinkSlow);
+    if is_of_paths && subject.peer.is_none() || is_degraded {
         members.extend(others);
     }
     let mut found: Vec<_> = cluster.scope.witness_warnings.iter().map(|it| (WITNESS, it)).collect();
@@ -99,5 +101,7 @@ fn warnings<'a>(cluster: &Cluster<'a>, problem: &Problem) -> Vec<(&'a str, &'a W
         found.extend(logged.map(|warning| (member.name(), warning)));
     }
     found.retain(|(_, warning)| daemons(problem.code).contains(&warning.daemon.as_str()));
+    // The other warnings only tell what has followed from that.
+    found.sort_by_key(|(_, warning)| !warning.text.contains("was not scheduled"));
     found
 }

@@ -9,6 +9,7 @@ use crate::conf::{Config, Node};
 use crate::health::other_traffic::{self, Load};
 use crate::ids::LinkNumber;
 use crate::ids::NodeName;
+use crate::ids::text::shell;
 use crate::pve::history::guest::advice;
 use crate::reason::STEP;
 use crate::reason::code::{Code, Severity};
@@ -200,7 +201,7 @@ fn leftover_directories(cluster: &Cluster<'_>) -> Vec<Problem> {
     let knows_all_names = cluster.members.iter().all(|member| member.host.is_some());
     let problem = |(node, guests): (&NodeName, &usize)| {
         let path = format!("/etc/pve/nodes/{node}");
-        let remove = format!("run `cp -r {path} /root/ && rm -r {path}` on a member");
+        let remove = format!("run `cp -r {0} /root/ && rm -r {0}` on a member", shell::word(&path));
         let problem = Problem::new(
             Code::LeftoverDirectory,
             Subject::default().part(node),

@@ -2,6 +2,7 @@
 
 use super::facts::HostFacts;
 use crate::conf::quorum::is_quorate;
+use crate::ids::text::shell;
 use crate::pve::history::Shortened;
 use crate::pve::history::loss::{Deletion, DeletionKind, LossDetails, LostWrite, Removal};
 use crate::reason::code::Code;
@@ -95,6 +96,7 @@ fn deleted_files(facts: &HostFacts<'_>, deletion: &Deletion) -> Problem {
         let guests = listed(guests.iter().map(|id| format!("guest {id}")));
         evidence += &format!(" It took the configuration of {guests}.");
     }
+    let path = shell::word(&path);
     evidence += &format!(
         " The history on {name} has the files. If the deletion was meant, `pvecm-agent files \
          dismiss {path}` there ends this report."

@@ -1,6 +1,7 @@
 //! An outside copy that is falling behind, does not restore or is not outside, its sheet on a node, and guests that wait after its restore.
 
 use super::facts::HostFacts;
+use crate::ids::text::shell;
 use crate::reason::STEP;
 use crate::reason::code::Code;
 use crate::situation::problem::{Problem, Subject, listed};
@@ -44,7 +45,7 @@ pub(super) fn check(facts: &HostFacts<'_>) -> Vec<Problem> {
 
 fn sheet_on_node(facts: &HostFacts<'_>) -> Option<Problem> {
     let sheets = &facts.inspection.sheets;
-    let first = shlex::try_quote(sheets.first()?).ok()?;
+    let first = shell::word(sheets.first()?);
     let headline = format!("A recovery sheet is still on {}", facts.name());
     let evidence = format!(
         "The private key of the outside copies is in {}. It would be lost together with the node.",

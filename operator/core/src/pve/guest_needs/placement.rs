@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::config::{Use, unknown_in, uses};
 use super::report::{Need, NeedKind, NodeGuests};
 use super::rules::{Rule, RuleFiles};
+use crate::ids::text::escape;
 use crate::pve::guest_config::{GuestConfig, option, without_number};
 use crate::pve::node_settings::SettingKind;
 use crate::pve::references::{ReferenceKind, named_nodes};
@@ -94,6 +95,8 @@ impl<'a> Placement<'a> {
             return;
         }
         guests.guests.insert(id);
+        let name = config.name().map(escape::line).filter(|name| name.len() <= 63);
+        guests.names.extend(name.map(|name| (id, name)));
         guests.containers.extend(is_container.then_some(id));
         match self.resources.get(&id).map(|it| it.value("state").unwrap_or("started")) {
             Some("started" | "enabled") => _ = guests.started_by_ha.insert(id),

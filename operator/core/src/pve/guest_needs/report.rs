@@ -94,6 +94,8 @@ impl Need {
 pub struct NodeGuests {
     /// All of them.
     pub guests: BTreeSet<u32>,
+    /// The names of those that have one.
+    pub names: BTreeMap<u32, String>,
     /// Those that are containers.
     pub containers: BTreeSet<u32>,
     /// Those that the node starts at boot. That excludes the guests that HA manages.
@@ -141,6 +143,8 @@ pub struct GuestReport {
 
 impl GuestReport {
     pub const MOST_GUESTS: usize = 4096;
+    /// The most names in a report. The guests with higher IDs go by their IDs alone.
+    pub const MOST_NAMES: usize = 512;
     /// The most needs in a report, besides one of the kind `Unknown` for each node.
     pub const MOST_NEEDS: usize = 255;
     /// The most guest IDs that those needs list together.
@@ -160,6 +164,9 @@ impl GuestReport {
         if listed + guests.guests.len() > Self::MOST_GUESTS {
             return;
         }
+        let taken: usize = self.nodes.values().map(|node| node.names.len()).sum();
+        let names = std::mem::take(&mut guests.names).into_iter();
+        guests.names = names.take(Self::MOST_NAMES.saturating_sub(taken)).collect();
         let known = self.nodes.values().flat_map(|node| node.needs.values());
         let mut needs = known.clone().count();
         let mut mentions: usize = known.map(BTreeSet::len).sum();

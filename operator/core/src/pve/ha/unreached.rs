@@ -4,6 +4,7 @@ use percent_encoding::percent_decode_str;
 
 use super::state::{Arming, HaFiles};
 use super::status::Status;
+use crate::ids::text::shell;
 use crate::pve::schema::HA_RESOURCES;
 use crate::pve::sections::{Section, sections};
 
@@ -74,12 +75,10 @@ fn reset_command(section: &Section<'_>, resource: &str, rules: &str) -> Option<S
     }
     // By default a removal also takes the resource out of its rules. Versions without rules lack the option.
     let keep_rules: &[&str] = if rules.contains(resource) { &["--purge", "0"] } else { &[] };
-    let remove =
-        shlex::try_join([&["ha-manager", "remove", resource], keep_rules].concat()).ok()?;
-    let add = shlex::try_join(add.iter().map(String::as_str)).ok()?;
+    let remove = shell::line([&["ha-manager", "remove", resource], keep_rules].concat());
+    let add = shell::line(&add);
     let command = format!("{remove} && sleep {FORGOTTEN_AFTER_SECS} && {add}");
-    let is_printable = !command.contains(|it: char| it.is_control() || it == '`');
-    (is_printable && command.len() <= LONGEST_COMMAND).then_some(command)
+    (command.len() <= LONGEST_COMMAND).then_some(command)
 }
 
 #[cfg(test)]
@@ -105,8 +104,9 @@ mod tests {
     #[test]
     fn there_is_no_command_that_would_lose_a_setting() {
         let long = format!("\tcomment {}\n", "a".repeat(700));
-        for settings in ["\tnew-key 1\n", "\tcomment a%0Ab\n", &long] {
+        for settings in ["\tnew-key 1\n", &long] {
             assert_eq!(command(settings, ""), None, "{settings}");
         }
+        assert!(command("\tcomment a%0Ab\n", "").unwrap().ends_with(r"--comment a$'\x0a'b"));
     }
 }

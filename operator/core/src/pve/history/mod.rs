@@ -11,6 +11,7 @@ pub mod guest;
 pub mod lineage;
 pub mod loss;
 pub mod paths;
+pub mod related;
 
 use std::collections::{BTreeMap, BTreeSet};
 

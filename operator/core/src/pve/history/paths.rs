@@ -3,6 +3,8 @@
 
 use std::fmt;
 
+use crate::ids::text::escape;
+
 /// The IDs that guests have had, since Proxmox VE 9.3 (facts/pve.md 8.3).
 pub const USED_GUEST_IDS: &str = "virtual-guest/used-guest-ids";
 
@@ -41,7 +43,7 @@ impl fmt::Display for Item {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Guest(id) => write!(f, "guest {id}"),
-            Self::File(path) => write!(f, "/etc/pve/{path}"),
+            Self::File(path) => write!(f, "/etc/pve/{}", escape::line(path)),
         }
     }
 }

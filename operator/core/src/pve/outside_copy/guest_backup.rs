@@ -2,6 +2,7 @@
 
 use super::files::Guest;
 use super::listing::{Listing, NodeVolumes};
+use crate::ids::text::shell;
 use crate::pve::guest_config::{option, without_number};
 
 /// The time in the name of a backup of this guest.
@@ -28,7 +29,7 @@ fn command(guest: &Guest<'_>, volume: &str) -> String {
     let value = |wanted| guest.config.settings().find(|(key, _)| *key == wanted).map(|(_, it)| it);
     let storage = value("rootfs").and_then(|value| value.split_once(':'));
     let storage = storage.map(|(name, _)| name.trim_start_matches("volume="));
-    let (program, restore) = match storage.and_then(|name| shlex::try_quote(name).ok()) {
+    let (program, restore) = match storage.map(shell::word) {
         Some(storage) => {
             ("pct", format!("pct restore {id} {volume} --storage {storage} --force 1"))
         }
@@ -68,12 +69,12 @@ pub(super) fn advice(
     let backups = candidates(guest, volumes).into_iter();
     let newest =
         backups.filter_map(|volume| Some((backup_time(time_of(volume, guest)?)?, volume))).max();
-    let Some((time, Ok(volume))) = newest.map(|(time, it)| (time, shlex::try_quote(it))) else {
-        let mut failed = volumes.iter().filter(|(_, it)| matches!(it, Listing::Failed(_)));
-        return match failed.next() {
-            Some((storage, _)) => format!("{node} cannot list {storage}, which may have a backup"),
-            None => format!("{node} lists no backup of it"),
-        };
+    // An older backup must not pass as the newest, because its restore replaces the disks.
+    if let Some((storage, _)) = volumes.iter().find(|(_, it)| matches!(it, Listing::Failed(_))) {
+        return format!("{node} cannot list {storage}, which may have a backup");
+    }
+    let Some((time, volume)) = newest.map(|(time, it)| (time, shell::word(it))) else {
+        return format!("{node} lists no backup of it");
     };
     let created = guest.config.creation_time().and_then(|secs| secs.parse::<i64>().ok());
     if created.is_some_and(|created| time < created) {

@@ -4,6 +4,7 @@
 use sha2::{Digest as _, Sha256};
 
 use crate::ids::Digest;
+use crate::ids::text::shell;
 
 const KEY_PREFIX: &str = "AGE-SECRET-KEY-1";
 /// The characters of a key after its prefix.
@@ -60,7 +61,7 @@ impl Sheet<'_> {
             key = key_name(self.recipient),
             storage = self.storage,
             source = source,
-            mount = mount_command(&source),
+            mount = mount_command(self.source),
             typed = self.typed_lines(),
         );
         let mut text = String::new();
@@ -84,12 +85,13 @@ impl Sheet<'_> {
 }
 
 fn mount_command(source: &str) -> String {
+    let share = shell::word(source);
     if source.starts_with("//") {
-        format!("mount -t cifs -o username=USER {source} /mnt/copies")
+        format!("mount -t cifs -o username=USER {share} /mnt/copies")
     } else if source.starts_with('/') || source.is_empty() {
         "mount DEVICE /mnt/copies    (`lsblk --fs` lists the devices)".to_owned()
     } else {
-        format!("mount -t nfs {source} /mnt/copies")
+        format!("mount -t nfs {share} /mnt/copies")
     }
 }
 
@@ -159,11 +161,11 @@ impl Keys {
     /// Reads a sheet that may have been typed from paper. Case, spaces and line breaks do not matter.
     pub fn parse(text: &str) -> Result<Self, SheetError> {
         let compact = text.replace(|c: char| c.is_whitespace() || c == '#', "").to_uppercase();
-        let without_colons = compact.replace(':', "");
-        let labels = (1..=LINES).filter(|number| without_colons.contains(&format!("LINE{number}")));
+        let letters = compact.replace(|c: char| !c.is_alphanumeric(), "");
+        let labels = (1..=LINES).filter(|number| letters.contains(&format!("LINE{number}")));
         // A single label may be chance, or part of a cluster's name.
         if labels.count() > 1 {
-            return Self::of_typed_lines(&without_colons);
+            return Self::of_typed_lines(&letters);
         }
         let key = after(&compact, KEY_PREFIX, KEY_LENGTH).ok_or(SheetError::NoKey)?;
         let signer = after(&compact, "SIGNER:", SIGNER_LENGTH).ok_or(SheetError::NoSigner)?;

@@ -42,7 +42,8 @@ fn a_sheet_leads_through_a_rebuild_and_is_read_however_it_is_typed() {
     let typed = rows.to_lowercase().replace(['#', ':'], "").replace(' ', "\r\n").replace('0', "o");
     let released =
         format!("cluster: n1\n#SIGNER : {}\n {}", SIGNER.to_lowercase(), KEY.replace('Q', "q\n"));
-    for text in [&sheet, &sheet.to_lowercase(), &typed, &released] {
+    let with_dashes = rows.replace(' ', "-");
+    for text in [&sheet, &sheet.to_lowercase(), &typed, &with_dashes, &released] {
         let keys = Keys::parse(text).unwrap();
         assert_eq!(
             (keys.private_key.as_str(), keys.signer_match(SIGNER)),

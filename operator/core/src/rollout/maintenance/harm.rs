@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::outlook::Outlook;
 use crate::pve::ha::HaState;
-use crate::situation::guest_table::{GuestTable, named_guests};
+use crate::situation::guest_table::GuestTable;
 use crate::situation::observed::ObservedCluster;
 
 /// Proxmox VE leaves HA's guests to HA at a shutdown, and a disarmed HA does nothing. `running` is
@@ -21,7 +21,7 @@ pub fn kill(
     (is_disarmed && !killed.is_empty()).then(|| {
         format!(
             "HA is disarmed, so a reboot of {node} would kill {}; run `ha-manager crm-command arm-ha`",
-            named_guests(&killed)
+            table.named(&killed)
         )
     })
 }

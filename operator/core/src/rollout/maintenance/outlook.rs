@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::pve::guest_needs::NeedKind;
-use crate::situation::guest_table::{Fate, GuestTable, Halt, Recovery, named_guests};
+use crate::situation::guest_table::{Fate, GuestTable, Halt, Recovery};
 
 /// The running guests of one node, by what starts them after a reboot.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -48,8 +48,7 @@ impl Outlook {
     }
 }
 
-fn unmovable(Fate { recovery, guests }: Fate<'_>) -> Option<Unmovable> {
-    let named = named_guests(&guests);
+fn unmovable(Fate { recovery, guests, named }: Fate<'_>) -> Option<Unmovable> {
     let (message, is_certain) = match recovery {
         // Unlike a recovery, a migration by HA tries to copy a local disk.
         Recovery::Impossible(why) => (

@@ -6,6 +6,7 @@ use super::backups::backup_conflicts;
 use super::conflict::Conflict;
 use super::firewall::{ENABLE, UNKNOWN_OPTIONS};
 use super::storage::{KEEP_ALL, RETENTION};
+use crate::ids::text::shell;
 use crate::pve::guest_import::listed;
 use crate::situation::host_catalog::{
     Catalog, Settings, differing_keys, entry_name, is_available, split_name,
@@ -168,7 +169,7 @@ impl Sides<'_> {
                 "is {own} on {} and {theirs} in the cluster, so the next backup would delete older ones",
                 self.node
             );
-            let remedy = format!("run `pvesm set {id} --prune-backups {own}` on a member");
+            let remedy = format!("run `pvesm set {} --prune-backups {own}` on a member", shell::word(id));
             Conflict::named(&name, &problem, remedy)
         })
     }

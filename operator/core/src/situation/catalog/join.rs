@@ -4,6 +4,7 @@ use super::compare::{conflicts, difference};
 use super::conflict::Conflict;
 use super::storage::is_same_place;
 use super::volumes::{foreign_owners, is_linked_clone};
+use crate::ids::text::shell;
 use crate::pve::guest_import::listed;
 use crate::pve::guest_import::storage::{self, Storage, StorageConflict};
 use crate::pve::references::ReferenceKind;
@@ -125,7 +126,7 @@ fn differing_storage<'a>(
         return Conflict::firm(conflict.to_string(), format!("if it is another place, {rename}"));
     };
     let Some(keys) = difference(own, theirs, node) else {
-        let remedy = format!("run `pvesm set {id} --disable 0` on a member");
+        let remedy = format!("run `pvesm set {} --disable 0` on a member", shell::word(id));
         return Conflict::firm(format!("storage {id} is disabled in the cluster"), remedy);
     };
     let align = "keep its ID and align these keys";

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use super::table::{Guest, GuestTable, Hindrance};
-use super::wording::named_guests;
 use crate::pve::guest_needs::{Need, NeedKind};
 use crate::situation::problem::listed;
 
@@ -52,6 +51,8 @@ pub struct Fate<'a> {
     pub recovery: Recovery<'a>,
     /// Their IDs.
     pub guests: BTreeSet<u32>,
+    /// The words for them.
+    pub named: String,
 }
 
 impl<'a> Guest<'a> {
@@ -154,14 +155,15 @@ impl GuestTable {
         for guest in self.guests_of(node)?.iter().filter(|it| it.is_running() != Some(false)) {
             fates.entry(guest.recovery(remaining)).or_default().insert(guest.id);
         }
-        Some(fates.into_iter().map(|(recovery, guests)| Fate { recovery, guests }).collect())
+        let fate = |(recovery, guests)| Fate { recovery, named: self.named(&guests), guests };
+        Some(fates.into_iter().map(fate).collect())
     }
 }
 
 /// A sentence without a full stop.
 impl fmt::Display for Fate<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let guests = named_guests(&self.guests);
+        let guests = &self.named;
         match &self.recovery {
             Recovery::Impossible(why) => write!(f, "HA cannot recover {guests}, because {why}"),
             Recovery::Halted(why) => write!(f, "HA cannot recover {guests}, because {why}"),

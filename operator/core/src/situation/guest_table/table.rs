@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use super::wording::with_names;
 use crate::pve::guest_needs::{Need, NeedKind, NodeGuests};
 use crate::pve::ha::{DisarmObstacle, Standing};
 use crate::pve::schema::is_among;
@@ -32,7 +33,7 @@ pub struct Guest<'a> {
     pub id: u32,
     /// The node that has its configuration.
     pub node: &'a str,
-    pub(super) table: &'a GuestTable,
+    pub(crate) table: &'a GuestTable,
     siblings: &'a NodeGuests,
 }
 
@@ -102,6 +103,11 @@ impl GuestTable {
         let (node, siblings) = self.nodes.get_key_value(node)?;
         let row = |id: &u32| Guest { id: *id, node, table: self, siblings };
         Some(siblings.guests.iter().map(row).collect())
+    }
+
+    /// `guests 100 (web), 101 (db)`. A long list has only the IDs.
+    pub fn named(&self, ids: &BTreeSet<u32>) -> String {
+        with_names(ids, |id| self.nodes.values().find_map(|node| node.names.get(&id)))
     }
 
     /// The virtual machines whose process may only serve a backup.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 const MOST_RANGES: usize = 8;
+const MOST_NAMED: usize = 6;
 
 /// The IDs, such as `100-104, 200, 201`. The last ones of a long list are only counted.
 pub fn guest_ids(ids: &BTreeSet<u32>) -> String {
@@ -25,4 +26,32 @@ pub fn guest_ids(ids: &BTreeSet<u32>) -> String {
 pub fn named_guests(ids: &BTreeSet<u32>) -> String {
     let noun = if ids.len() == 1 { "guest" } else { "guests" };
     format!("{noun} {}", guest_ids(ids))
+}
+
+/// Like [`named_guests`]. In a short list, each guest has its name as Proxmox VE writes it.
+pub(super) fn with_names<'a>(
+    ids: &BTreeSet<u32>,
+    name: impl Fn(u32) -> Option<&'a String>,
+) -> String {
+    if ids.len() > MOST_NAMED || ids.iter().all(|id| name(*id).is_none()) {
+        return named_guests(ids);
+    }
+    let label =
+        |id: &u32| name(*id).map_or_else(|| id.to_string(), |name| format!("{id} ({name})"));
+    let noun = if ids.len() == 1 { "guest" } else { "guests" };
+    format!("{noun} {}", ids.iter().map(label).collect::<Vec<_>>().join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_list_has_the_names() {
+        let web = "web".to_owned();
+        let named = |last| with_names(&(100..=last).collect(), |id| (id == 100).then_some(&web));
+        assert_eq!(named(100), "guest 100 (web)");
+        assert_eq!(named(102), "guests 100 (web), 101, 102");
+        assert_eq!(named(120), "guests 100-120");
+    }
 }

@@ -60,7 +60,10 @@ fn is_whole(database: &Path) -> io::Result<bool> {
 /// The way back to a working server.
 pub fn next_step() -> Result<String> {
     Ok(match backup::list(Path::new(BACKUPS))?.last() {
-        Some(newest) => format!("run `pvecmctl server restore {}`", newest.display()),
+        Some(newest) => format!(
+            "run `pvecmctl server restore {}`",
+            shlex::try_quote(&newest.to_string_lossy())?
+        ),
         None => format!(
             "{BACKUPS} has no backup, so restore one from elsewhere, or begin with an empty server: \
              `rm -rf {WAS_FILLED} {ETCD_DATA}/member && systemctl restart pvecm-server && pvecmctl adopt`"

@@ -30,7 +30,8 @@ pub fn pki() -> Pki {
 }
 
 pub fn config_text() -> Result<String> {
-    fs::read_to_string(CONFIG)
+    fs::read(CONFIG)
+        .map(|bytes| encoding_rs::UTF_8.decode(&bytes).0.into_owned())
         .with_context(|| format!("cannot read {CONFIG}, which `pvecmctl server init` creates"))
 }
 

@@ -26,7 +26,8 @@ use clap::Parser as _;
 
 fn main() -> ExitCode {
     cli::Cli::parse().run().unwrap_or_else(|error| {
-        eprintln!("error: {error:#}");
+        let prefix = if error.is::<restore::Declined>() { "" } else { "error: " };
+        eprintln!("{prefix}{error:#}");
         ExitCode::from(2)
     })
 }

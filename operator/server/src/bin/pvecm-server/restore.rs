@@ -64,12 +64,17 @@ fn describe(archive: &Archive, config: &Config) -> Result<()> {
     Ok(())
 }
 
+/// The administrator has answered no. That is no error, so only this sentence is printed.
+#[derive(Debug, thiserror::Error)]
+#[error("Nothing was restored.")]
+pub struct Declined;
+
 fn confirm() -> Result<()> {
     ensure!(io::stdin().is_terminal(), "nothing was restored; confirm with --yes");
     eprint!("Replace all objects, keys and settings of this server? [y/N] ");
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;
-    ensure!(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()), "nothing was restored");
+    ensure!(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()), Declined);
     Ok(())
 }
 

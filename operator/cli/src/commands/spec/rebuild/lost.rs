@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
 use pvecm_core::conf::Config;
+use pvecm_core::ids::text::shell;
 use pvecm_crds::cluster::DeviceType;
 use pvecm_crds::outside_copy::OutsideCopy;
 use pvecm_crds::spec::{Coverage, overlay, without_requests};
@@ -143,7 +144,7 @@ fn read<T: DeserializeOwned>(
     let parsed = files.get(name).map(|text| serde_json::from_str(text)).transpose();
     parsed.map_err(|error| {
         let path = format!("/var/lib/pvecm-agent/restored/{name}");
-        anyhow::anyhow!("cannot read {path} on {node} ({error}); to rebuild without what it has, run `mv {path} /root/` there")
+        anyhow::anyhow!("cannot read {path} on {node} ({error}); to rebuild without what it has, run `mv {} /root/` there", shell::word(&path))
     })
 }
 

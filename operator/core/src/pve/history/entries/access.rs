@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::ids::text::shell;
+
 /// What each entry says, by its kind and name, such as `nfs:nas` or `user:anna@pve`.
 pub(super) type Entries = BTreeMap<String, BTreeSet<String>>;
 
@@ -161,7 +163,7 @@ fn without_secrets(entry: &str, line: &mut String) -> Option<String> {
             ))
         }
         "user" if name.ends_with("@pve") => {
-            let name = shlex::try_quote(name).ok()?;
+            let name = shell::word(name);
             Some(format!("the password of {name}; set one with `pveum passwd {name}`"))
         }
         "token" => Some(format!("the secret of {name}, which is in /etc/pve/priv/token.cfg")),

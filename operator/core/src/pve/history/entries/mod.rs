@@ -11,6 +11,8 @@ use std::ops::Range;
 use self::access::Entries;
 use super::guest::changed_names;
 use super::paths::configured_guest;
+use super::related::Topic;
+use crate::conf::{Document, flat};
 use crate::pve::guest_config::is_name_character;
 use crate::pve::latin1;
 
@@ -45,6 +47,21 @@ fn entries(path: &str, text: &str) -> Entries {
         for (name, range) in section_ranges(text) {
             let lines = text[range].lines().map(with_sorted_list);
             entries.entry(name).or_default().extend(lines.filter(|line| !line.is_empty()));
+        }
+    } else if Topic::of(path) == Some(Topic::Corosync) {
+        let settings = flat(&Document::parse(text.as_bytes())).into_iter();
+        let settings = settings.filter(|(key, _)| key != "totem.config_version");
+        entries.extend(settings.map(|(key, value)| (key, [value].into())));
+    } else if Topic::of(path) == Some(Topic::Firewall) {
+        let mut section = "";
+        for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
+            if let Some(end) = line.find(']').filter(|_| line.starts_with('[')) {
+                section = &line[..=end];
+            } else if !section.is_empty() {
+                // The order of rules matters.
+                let lines = entries.entry(section.to_owned()).or_default();
+                lines.insert(format!("{} {line}", lines.len()));
+            }
         }
     } else if path == "datacenter.cfg" {
         let is_key = |key: &str| key.chars().all(is_name_character);
@@ -97,6 +114,17 @@ pub fn changed(path: &str, old: &[u8], new: &[u8]) -> Vec<String> {
     let [old, new] = [old, new].map(|bytes| entries(path, &String::from_utf8_lossy(bytes)));
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     names.into_iter().filter(|name| old.get(*name) != new.get(*name)).cloned().collect()
+}
+
+/// Each setting in which two versions of corosync.conf differ, with both values unless it is a key.
+pub fn changed_settings(old: &[u8], new: &[u8]) -> Vec<String> {
+    let settings = [old, new].map(|bytes| flat(&Document::parse(bytes)));
+    let describe = |key: String| {
+        let [old, new] =
+            settings.each_ref().map(|it| it.get(&key).map_or("nothing", String::as_str));
+        if key == "totem.key" { key } else { format!("{key} from {old} to {new}") }
+    };
+    changed("corosync.conf", old, new).into_iter().map(describe).collect()
 }
 
 /// Whether the administrator means this entry. The kind may be left out.

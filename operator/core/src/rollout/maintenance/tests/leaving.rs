@@ -58,7 +58,7 @@ fn a_guest_of_a_lost_node_goes_where_its_disks_are() {
         (100, "n3", "scsi0: nas:100/a.raw"),
         (101, "n3", "scsi0: tank:vm-101-disk-0"),
         (102, "n3", "scsi0: local:102/a.raw"),
-        (103, "n3", "usb0: host=1-2"),
+        (103, "n3", "hostpci0: 0000:01:00.0"),
     ]);
     let references = &mut site.files.references;
     references

@@ -2,14 +2,14 @@
 //!
 //! Their parsers work on bytes, so they blame lines that look correct in the editor.
 
-use crate::conf::lint::{Code, Effect, Finding, Reader};
+use pvecm_core::conf::lint::{Code, Effect, Finding, Reader};
 
 /// The code of the finding that [`Encoding::finding`] returns.
 pub static CODE: Code = Code {
     name: "file-encoding",
     title: "The file is not plain UTF-8 with line feeds",
     explanation: "corosync and Proxmox VE read bytes, and end a line at a line feed. A byte order \
-                  mark becomes part of the first name, UTF-16 and UTF-32 put NUL bytes into every \
+                  mark becomes part of the first name, UTF-16 puts NUL bytes into every \
                   line, and a file with only carriage returns is one long line. Notepad and the \
                   `>` of Windows PowerShell write such files. Save the file as UTF-8 without a \
                   byte order mark.",
@@ -24,12 +24,11 @@ pub enum Encoding {
          run `sed -i '1s/^\\xef\\xbb\\xbf//' FILE`"
     )]
     ByteOrderMark,
-    /// UTF-16 or UTF-32, by the name that `iconv` uses for it.
     #[error(
-        "the file is encoded as {0}; save it as UTF-8 without a BOM, or convert it with \
-         `iconv -f {0} -t UTF-8 FILE`"
+        "the file is encoded as UTF-16; save it as UTF-8 without a BOM, or convert it with \
+         `iconv -f UTF-16 -t UTF-8 FILE`"
     )]
-    Wide(&'static str),
+    Utf16,
     /// Lines that end in a carriage return without a line feed.
     #[error(
         "the lines of the file end in a carriage return (CR); save it with LF line endings, or \
@@ -41,20 +40,15 @@ pub enum Encoding {
 impl Encoding {
     /// Returns the encoding of a file, or `None` if nothing is unusual about it.
     pub fn detect(bytes: &[u8]) -> Option<Self> {
-        Some(match bytes {
-            [0xef, 0xbb, 0xbf, ..] => Self::ByteOrderMark,
-            [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => Self::Wide("UTF-32"),
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => Self::Wide("UTF-16"),
-            // Without a byte order mark, the NUL bytes around the first ASCII characters decide.
-            [1..=0x7f, 0, 0, 0, ..] => Self::Wide("UTF-32LE"),
-            [0, 0, 0, 1..=0x7f, ..] => Self::Wide("UTF-32BE"),
-            [1..=0x7f, 0, 1..=0x7f, 0, ..] => Self::Wide("UTF-16LE"),
-            [0, 1..=0x7f, 0, 1..=0x7f, ..] => Self::Wide("UTF-16BE"),
-            _ if !bytes.contains(&b'\n') && bytes.trim_ascii_end().contains(&b'\r') => {
-                Self::CarriageReturns
-            }
-            _ => return None,
-        })
+        if let Some((marked, _)) = encoding_rs::Encoding::for_bom(bytes) {
+            return Some(if marked == encoding_rs::UTF_8 {
+                Self::ByteOrderMark
+            } else {
+                Self::Utf16
+            });
+        }
+        let is_one_line = !bytes.contains(&b'\n') && bytes.trim_ascii_end().contains(&b'\r');
+        is_one_line.then_some(Self::CarriageReturns)
     }
 
     /// Returns one finding about the encoding, to show in place of the lint findings that it causes

@@ -4,7 +4,7 @@
 //! executed by the terminal, and a newline could forge a line or a table row.
 
 /// Whether a character moves the cursor, starts an escape sequence or reorders the text after it.
-fn is_control(character: char) -> bool {
+pub(super) fn is_control(character: char) -> bool {
     character.is_control() || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 

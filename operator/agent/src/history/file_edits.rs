@@ -1,0 +1,135 @@
+//! The last edits of the cluster's settings, for the host's status and for `doctor`.
+
+use std::collections::VecDeque;
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use pvecm_core::ids::Digest;
+use pvecm_core::ids::text::{escape, shell};
+use pvecm_core::pve::history::entries;
+use pvecm_core::pve::history::related::Topic;
+use pvecm_crds::file_edit::FileEdit;
+
+use super::error::HistoryError;
+use super::store::{Cause, Kind, State, Store, Version};
+use crate::ports::{Content, Host};
+
+const LONGEST_CONFIG: usize = 16_384;
+
+/// The newest edits. Only new versions are read.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct FileEdits {
+    /// The newest first.
+    pub edits: Vec<FileEdit>,
+    /// corosync.conf before its last edit.
+    pub earlier_config: Option<String>,
+    newest_version: i64,
+    /// These two are those of the last [`State`].
+    serial: i64,
+    joined_batch: i64,
+}
+
+impl FileEdits {
+    /// Reads the history once. Without one, there are no edits.
+    pub fn read(host: &Host) -> Vec<FileEdit> {
+        let mut found = Self::default();
+        let state = Store::open_existing(host).and_then(|store| store.ok()?.state().ok());
+        let is_read = state.is_some_and(|state| found.update(host, &state).is_ok());
+        if is_read { found.edits } else { Vec::new() }
+    }
+
+    pub(super) fn update(&mut self, host: &Host, state: &State) -> Result<(), HistoryError> {
+        if state.serial == self.serial {
+            return Ok(());
+        }
+        if state.serial < self.serial || state.joined_batch != self.joined_batch {
+            *self = Self { joined_batch: state.joined_batch, ..Self::default() };
+        }
+        let store = Store::open(host)?;
+        let mut new = VecDeque::new();
+        store.visit("id > ? ORDER BY id", [self.newest_version], |version| {
+            self.newest_version = version.id;
+            let is_edit = matches!(version.cause, Cause::Write | Cause::Restore)
+                && version.batch > state.joined_batch
+                && version.batch != state.replaced_batch;
+            if is_edit && version.path.len() <= 128 && Topic::of(&version.path).is_some() {
+                new.push_back(version);
+                new.drain(..new.len().saturating_sub(FileEdit::MOST));
+            }
+        })?;
+        for version in &new {
+            self.add(&store, version, &host.machine.hostname())?;
+        }
+        self.edits.truncate(FileEdit::MOST);
+        self.serial = state.serial;
+        Ok(())
+    }
+
+    fn add(&mut self, store: &Store, version: &Version, host: &str) -> rusqlite::Result<()> {
+        let Version { path, writing, .. } = version;
+        let before = store.before(path, version.id)?;
+        let bytes = |version: Option<&Version>| {
+            Ok::<_, rusqlite::Error>(
+                match version.map(|it| store.intact_content(it)).transpose()? {
+                    Some(Some(Content::File(bytes))) => Some(bytes),
+                    Some(_) | None => None,
+                },
+            )
+        };
+        let [old, new] = [bytes(before.as_ref())?, bytes(Some(version))?];
+        let change = match (version.kind, version.cause, &old) {
+            (Kind::Deleted, ..) => "deleted",
+            (_, Cause::Restore, _) => "restored",
+            (.., None) => "created",
+            (.., Some(_)) => "changed",
+        };
+        let [old, new] = [old, new].map(Option::unwrap_or_default);
+        let is_conf = Topic::of(path) == Some(Topic::Corosync);
+        let keys = if is_conf {
+            entries::changed_settings(&old, &new)
+        } else {
+            entries::changed(path, &old, &new)
+        };
+        if is_conf && (keys.is_empty() || old.is_empty()) {
+            return Ok(());
+        }
+        if is_conf {
+            self.earlier_config =
+                String::from_utf8(old).ok().filter(|it| it.len() <= LONGEST_CONFIG);
+        }
+        let edit = FileEdit {
+            path: path.clone(),
+            time: Time(Timestamp::from_second(writing.time_secs).unwrap_or_default()),
+            node: writing.node.clone().filter(|name| name.len() <= 64),
+            change: change.to_owned(),
+            keys: keys
+                .iter()
+                .take(8)
+                .map(|key| escape::line(key).chars().take(128).collect())
+                .collect(),
+            digest: is_conf.then(|| Digest::of(&new).to_string()),
+            undo: undo(version, before.as_ref(), host),
+        };
+        self.edits.insert(0, edit);
+        Ok(())
+    }
+}
+
+/// The numbers of versions differ between the hosts, so the command names this one.
+fn undo(version: &Version, before: Option<&Version>, host: &str) -> String {
+    let path = shell::word(&format!("/etc/pve/{}", version.path));
+    let command = match before.filter(|it| it.kind == Kind::File) {
+        Some(before) => format!("`pvecmctl files restore {path} --version {}`", before.id),
+        None => format!("`rm {path}`"),
+    };
+    match Topic::of(&version.path) {
+        Some(Topic::Corosync) => "run `pvecmctl manual-edit revert` for a manual edit, or else \
+                                  `pvecmctl undo`"
+            .to_owned(),
+        Some(Topic::Firewall) => format!(
+            "run {command} on {host}. Without quorum, first run `pve-firewall stop` on each node, and \
+             `pve-firewall start` afterwards"
+        ),
+        Some(_) | None => format!("run {command} on {host}"),
+    }
+}
