@@ -29,6 +29,9 @@ pub struct Pings {
 const HISTORY: usize = 30;
 /// The number of samples that show the present state.
 const RECENT: usize = 4;
+/// The number of samples in a row that make a link slow. A slow network delays the replies of every
+/// sample, while a host that is busy with a boot or a backup delays those of some.
+const SLOW_SAMPLES: usize = 6;
 /// The number of samples that must have lost pings. A restart or a short freeze of either host
 /// affects at most two, and says nothing about the network.
 const SAMPLES_WITH_LOSS: usize = 3;
@@ -179,7 +182,9 @@ impl LinkWatch {
         let median = *sorted.get(sorted.len().checked_sub(1)? / 2)?;
         let is_slow = self.reported.class == LinkClass::Slow;
         let threshold = if is_slow { limits.slow_us() * 3 / 4 } else { limits.slow_us() };
-        (median > threshold).then(|| {
+        let is_late = |sample: &&Sample| sample.round_trip_us.is_some_and(|us| us > threshold);
+        let has_lasted = is_slow || self.samples.iter().take_while(is_late).count() >= SLOW_SAMPLES;
+        (has_lasted && median > threshold).then(|| {
             let latency = millis(median);
             let limit = millis(limits.slow_us());
             let because = format!("latency is {latency}, above the warning threshold of {limit}");
@@ -304,7 +309,8 @@ mod tests {
     fn detects_high_latency_behind_an_old_average() {
         let mut knet = Knet::new();
         (0..400).for_each(|_| assert_eq!(knet.sample(0, 200), Good));
-        assert_eq!([9_000; 3].map(|us| knet.sample(0, us)), [Good, Good, Slow]);
+        assert_eq!([9_000; 5].map(|us| knet.sample(0, us)), [Good; 5]);
+        assert_eq!(knet.sample(0, 9_000), Slow);
         assert!(knet.now.average_us < 1_000, "{:?}", knet.now);
         let slow = knet.watch.because().unwrap();
         assert!(slow.starts_with("latency is ") && slow.ends_with("threshold of 5.0 ms"), "{slow}");
@@ -316,6 +322,8 @@ mod tests {
         let mut knet = Knet::new();
         knet.losing([0; 400]);
         assert_eq!([80_000, 200, 80_000, 200].map(|us| knet.sample(0, us)), [Good; 4]);
+        let busy = [30_000, 9_000, 20_000, 7_000, 9_000, 200, 9_000, 9_000];
+        assert_eq!(busy.map(|us| knet.sample(0, us)), [Good; 8]);
     }
 
     #[test]
