@@ -286,3 +286,15 @@ fn the_first_precondition_of_corosync_qdevice_that_fails_is_the_cause() {
     });
     assert!(commands(&missing)[0].starts_with("n1: apt install --reinstall corosync-qdevice"));
 }
+
+#[test]
+fn the_directory_that_a_removal_leaves_for_ha_is_no_leftover() {
+    let mut cluster = Cluster::new(3);
+    let removed = serde_json::json!({"name": "n9", "nodeId": 9});
+    for view in cluster.observed.hosts.values_mut() {
+        view.node_directories.leftover.insert("n9".parse().unwrap(), 0);
+    }
+    assert_eq!(only(cluster.problems()).code, Code::LeftoverDirectory);
+    cluster.host(1).tombstones.insert(serde_json::from_value(removed).unwrap());
+    assert_eq!(cluster.problems(), []);
+}

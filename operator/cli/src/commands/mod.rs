@@ -10,6 +10,7 @@ pub mod check;
 pub mod cluster_arg;
 pub mod conf;
 pub mod explain;
+mod external_qnetd;
 mod history;
 pub mod host;
 mod host_spec;

@@ -211,4 +211,9 @@ mod tests {
         assert!(obstacle.ends_with("copy release-guests` on n1"), "{obstacle}");
         assert_eq!(held_guests(&[host("False", "GuestsHeld"), host("True", "SingleLink")]), None);
     }
+
+    #[test]
+    fn the_question_names_what_stays_in_etc_pve() {
+        assert!(consequences("n1").to_string().contains("/etc/pve/priv/pvecm-*"));
+    }
 }

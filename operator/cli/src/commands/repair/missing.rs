@@ -13,6 +13,7 @@ use pvecm_crds::host::AbsenceKind;
 use pvecm_crds::{PveChange, PveClusterSpec, PveHost};
 
 use super::reinstalled::{Flags, Setup};
+use crate::commands::external_qnetd::keep_certificate;
 use crate::commands::host::absence::{self, POWER_OFF, Statement};
 use crate::commands::host_spec;
 use crate::commands::members::{with, without};
@@ -92,6 +93,9 @@ impl Missing {
     ) -> anyhow::Result<()> {
         let mut setup = Box::pin(self.verify(editor, flags, connection)).await?;
         let has_losses = !self.gone.is_empty() || !self.reinstalled.is_empty();
+        if !self.reinstalled.is_empty() {
+            Box::pin(keep_certificate(editor)).await?;
+        }
         if has_losses && !has_quorum(&editor.snapshot().await?) {
             Box::pin(self.regain_quorum(editor, &mut setup, is_agreed)).await?;
         }

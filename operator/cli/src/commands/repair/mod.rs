@@ -29,6 +29,7 @@ use self::lost_writes::Choices;
 use self::mandate::Mandate;
 use self::missing::Missing;
 use super::cluster_arg::ClusterArg;
+use super::external_qnetd::keep_certificate;
 use super::host::absence::is_dead;
 use super::host_spec;
 use super::maintenance::guests::online_nodes;
@@ -114,6 +115,9 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
     let editor = Editor::open(connection, args.cluster.name()).await?;
     let snapshot = editor.snapshot().await?;
     refuse_beside_old_disk(&snapshot.cluster)?;
+    if lacks_certificate(&snapshot.cluster) {
+        Box::pin(keep_certificate(&editor)).await?;
+    }
     let mut missing = Missing::default();
     // `--yes` alone decides nothing about a missing node.
     if args.standalone.is_empty() && (named.is_some() || !args.yes) {
@@ -129,6 +133,11 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
         Box::pin(reinstalled::offer_start(&editor, &live::node_name(host), args.yes)).await?;
     }
     Ok(verdict)
+}
+
+fn lacks_certificate(cluster: &PveCluster) -> bool {
+    let faults = cluster.reported().map(problems::faults).unwrap_or_default();
+    faults.iter().any(|problem| problem.code == Code::QdeviceNoCertificate.name())
 }
 
 /// Accepts the loss of each guest on the hosts that have it.

@@ -4,7 +4,6 @@ pub mod accept;
 mod addresses;
 mod copy;
 mod create;
-mod external_qnetd;
 mod hosts;
 mod interfaces;
 pub mod links;

@@ -14,6 +14,7 @@ use pvecm_crds::reference::HostRef;
 use super::addresses::{UseFlags, move_node};
 use super::hosts::{self, EnrolFlags, Hindrance};
 use super::removal;
+use crate::commands::external_qnetd::keep_certificate;
 use crate::commands::host::absence;
 use crate::commands::members::{host_of, with};
 use crate::connection::Connection;
@@ -128,6 +129,9 @@ async fn add(
     // The machine replaces a dead node of its name, or is that node's old one.
     if !is_listed && absence::is_dead(host) && !flags.apply.dry_run {
         absence::withdraw(editor, host).await?;
+    }
+    if !flags.apply.dry_run {
+        Box::pin(keep_certificate(editor)).await?;
     }
     // The join of a listed host may be under way, and needs the option with which it has begun.
     let result = if is_listed && losses.is_none() {

@@ -10,7 +10,7 @@ use pvecm_crds::host::Role;
 use pvecm_crds::reference::HostRef;
 use pvecm_crds::spec::name_address;
 
-use super::external_qnetd;
+use crate::commands::external_qnetd;
 use super::hosts::{EnrolFlags, Enrolment, Hindrance, refusal};
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;

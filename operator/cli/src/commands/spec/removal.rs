@@ -67,14 +67,18 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 async fn propose(editor: &Editor, args: &Args) -> anyhow::Result<Verdict> {
     let node = args.node.as_str();
     let snapshot = editor.snapshot().await?;
-    let host = host_of(&snapshot.cluster.spec, node)?;
-    let next = format!("kubectl pvecm repair --standalone {node}");
-    ensure!(snapshot.cluster.spec.nodes.len() > 1, "{node} is the last node; run `{next}`");
-    let object = snapshot.hosts.values().find(|it| it.name_any() == host);
     let listed = snapshot
         .cluster
         .reported()
         .and_then(|status| status.nodes.iter().find(|it| it.name == node && it.node_id.is_some()));
+    // An earlier attempt may have taken the node out of the spec only.
+    let member = snapshot.hosts.values().find(|it| listed.is_some() && live::node_name(it) == node);
+    let host = host_of(&snapshot.cluster.spec, node)
+        .or_else(|unknown| member.map(PveHost::name_any).ok_or(unknown))?;
+    let next = format!("kubectl pvecm repair --standalone {node}");
+    let has_others = snapshot.cluster.spec.nodes.iter().any(|it| it.name != node);
+    ensure!(has_others, "{node} is the last node; run `{next}`");
+    let object = snapshot.hosts.values().find(|it| it.name_any() == host);
     let mut flags = args.flags.apply.clone();
     let mut need = HostNeed::PutAway;
     match (object, &args.dead, listed) {

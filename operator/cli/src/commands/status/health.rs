@@ -304,4 +304,15 @@ mod tests {
         let health = Health::of(&serde_json::from_value(cluster).unwrap());
         assert_eq!(health.verdict, "Waiting for the operator to read the edited spec");
     }
+
+    #[test]
+    fn a_cluster_with_all_its_votes_is_not_called_not_quorate() {
+        let mut cluster = fake::reported("NotQuorate", "Quorate");
+        for node in cluster["status"]["nodes"].as_array_mut().unwrap() {
+            node["online"] = true.into();
+        }
+        let health = Health::of(&serde_json::from_value(cluster).unwrap());
+        let verdict = "Stalled until the nodes agree on their membership";
+        assert_eq!(health, Health::new(Level::Warning, verdict));
+    }
 }

@@ -272,6 +272,17 @@ qnetd_certificates() {
     reply bundle "$(encoded "$directory/bundle")"
 }
 
+# Exports the key and the certificates that all nodes share if their witness has no agent.
+qdevice_certificates() {
+    store=/etc/corosync/qdevice/net/nssdb
+    rm -rf "$directory"
+    directory=$(mktemp -d -t pvecm-qdevice.XXXXXX)
+    quietly certutil -L -d "$store" -n 'QNet CA' -a -o "$directory/authority"
+    quietly pk12util -d "$store" -k "$store/pwdfile.txt" -n 'Cluster Cert' -W '' -o "$directory/bundle"
+    reply authority "$(encoded "$directory/authority")"
+    reply bundle "$(encoded "$directory/bundle")"
+}
+
 # Passes the words in $2 to the agent, which takes over guests of the node $1.
 take_over() {
     output=$(printf '%s\n' "$2" | xargs pvecm-agent take-over "$1" 2>&1) || fail "$output"
@@ -299,6 +310,7 @@ serve() {
         qnetd-retire) qnetd_retire ;;
         qnetd-clients) qnetd_clients "$first" ;;
         qnetd-certificates) qnetd_certificates "$first" ;;
+        qdevice-certificates) qdevice_certificates ;;
         take-over) take_over "$first" "$second" ;;
         start-guests) quietly pvenode startall --force 1 --vms "$first" ;;
         stop-agent) quietly systemctl stop pvecm-agent ;;

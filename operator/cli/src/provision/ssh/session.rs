@@ -203,7 +203,20 @@ impl Session {
         cluster: &ClusterName,
     ) -> Result<QnetdCertificates, SshError> {
         let action = "create the QDevice's certificate";
-        let reply = self.request(action, &format!("qnetd-certificates {cluster}"), &[]).await?;
+        self.certificates(action, &format!("qnetd-certificates {cluster}")).await
+    }
+
+    /// Exports the key and the certificates with which this node logs in to QNetd.
+    pub async fn qdevice_certificates(&mut self) -> Result<QnetdCertificates, SshError> {
+        self.certificates("export the QDevice's certificate", "qdevice-certificates").await
+    }
+
+    async fn certificates(
+        &mut self,
+        action: &'static str,
+        request: &str,
+    ) -> Result<QnetdCertificates, SshError> {
+        let reply = self.request(action, request, &[]).await?;
         let file = |key| {
             reply
                 .get(key)

@@ -1,6 +1,7 @@
 //! The QDevice.
 
 use super::view::{Cluster, Member};
+use crate::reason::STEP;
 use crate::reason::code::Code;
 use crate::situation::host_faults::QdeviceFault;
 use crate::situation::observed::HostView;
@@ -25,12 +26,14 @@ fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option
     }
     let problem = |code, headline: String| Problem::new(code, Subject::node(name), headline);
     Some(match QdeviceFault::of(cluster.config.quorum.device.is_some(), &view.device)? {
-        QdeviceFault::NoCertificate => problem(Code::QdeviceNoCertificate, format!("{name} has no certificate for the QDevice"))
-            .because("corosync.conf expects the QDevice's vote, but corosync-qdevice cannot start.")
-            .then(match cluster.scope.cluster {
-                Some(_) => "raise `quorum.device.certificateGeneration` in the spec",
-                None => "run `pvecm qdevice remove` while all nodes are online, and set it up again if you need it",
-            }),
+        QdeviceFault::NoCertificate => {
+            let problem = problem(Code::QdeviceNoCertificate, format!("{name} has no certificate for the QDevice"))
+                .because("corosync.conf expects the QDevice's vote, but corosync-qdevice cannot start.");
+            match cluster.repair() {
+                Some(repair) => problem.then_use(format!("run {STEP}"), [repair]),
+                None => problem.then("run `pvecm qdevice remove` while all nodes are online, and set it up again if you need it"),
+            }
+        }
         // The agent restarts an enabled daemon.
         QdeviceFault::Stopped => stopped(member).tentative(view.device.enabled),
         // It has no vote for some seconds after each change of the membership.

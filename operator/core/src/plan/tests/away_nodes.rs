@@ -193,3 +193,16 @@ fn stages_exclude_an_away_member_but_keep_its_entry() {
         assert_eq!(read(&stage.config).nodes.len(), 3, "its entry stays");
     }
 }
+
+#[test]
+fn a_node_that_has_just_gone_off_is_not_called_connected() {
+    let mut world = repair();
+    (1..=2).for_each(|number| world.host(number).ring = Some("1.20".to_owned()));
+    let survivor = world.host(1).clone();
+    let absence = world.host(3).absence.clone();
+    let ring = Some("1.10".to_owned());
+    *world.host(3) = crate::situation::observed::HostView { absence, ring, ..survivor };
+    let remarks =
+        crate::kinds::common::plan::baseline::away_nodes::remarks(&world.desired, &world.observed);
+    assert!(remarks[0].starts_with("n3 is away"), "{remarks:?}");
+}

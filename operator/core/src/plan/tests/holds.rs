@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use super::world::World;
 use crate::reason::{Cause, Means, Obstacle, Reason, is_hold};
+use crate::rollout::maintenance::moves::GuestWork;
+use crate::rollout::maintenance::{MaintenanceState, Permission};
 use crate::rollout::{Effect, ManagedCluster, NextStep};
 
 #[test]
@@ -28,4 +30,22 @@ fn a_postponed_step_names_its_cause() {
     let step = NextStep::postponed(Obstacle::new(Cause::StatusFromBackup, "n1 is late"), delay);
     assert_eq!((step.reason().reason, step.requeue), ("StatusFromBackup", Some(delay)));
     assert_eq!(step.status.reason(), Reason::Cause(Cause::StatusFromBackup));
+}
+
+#[test]
+fn the_return_of_a_node_that_has_left_the_spec_holds_back_no_change() {
+    let is_held = |node: &str| {
+        let mut state = ManagedCluster::for_preview(World::new(3).situation());
+        state.maintenance.permission = Some(Permission {
+            node: node.to_owned(),
+            state: MaintenanceState::Returning,
+            message: String::new(),
+            moves_ha_guests: false,
+            since_secs: 0,
+            is_stuck: false,
+            guests: GuestWork::default(),
+        });
+        state.decide().reason() == Cause::NodeInMaintenance.page()
+    };
+    assert_eq!(["n3", "n4"].map(is_held), [true, false]);
 }

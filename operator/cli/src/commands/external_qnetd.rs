@@ -1,4 +1,4 @@
-//! Sets up corosync-qnetd over SSH on a witness without an agent, and stores the cluster's certificate.
+//! Gets the cluster's certificate for a witness without an agent over SSH, and stores it.
 
 use std::net::IpAddr;
 
@@ -13,6 +13,7 @@ use pvecm_crds::cluster::{Device, DeviceType};
 use pvecm_crds::reference::SecretRef;
 use serde_json::{Value, json};
 
+use super::host::upgrade::log_in;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::ApplyFlags;
 use crate::exit::refuse;
@@ -20,10 +21,10 @@ use crate::output::interruption;
 use crate::provision::enrolment::apply;
 use crate::provision::progress;
 use crate::provision::ssh::{QnetdCertificates, Session};
-use crate::source::live::ClusterSnapshot;
+use crate::source::live::{ClusterSnapshot, node_name};
 use crate::source::liveness;
 
-/// Returns the spec's entry for the QDevice.
+/// Sets up corosync-qnetd, and returns the spec's entry for the QDevice.
 pub(super) async fn set_up(
     editor: &Editor,
     snapshot: &ClusterSnapshot,
@@ -59,6 +60,27 @@ pub(super) async fn set_up(
         certificates_secret_ref: Some(SecretRef { name }),
         ..Device::of_type(DeviceType::External)
     })
+}
+
+/// Copies the certificate from a member into the spec's Secret, if that is missing. A QDevice from
+/// `pvecm qdevice setup` is adopted without one, but a new or reinstalled node needs it.
+pub(super) async fn keep_certificate(editor: &Editor) -> anyhow::Result<()> {
+    let snapshot = editor.snapshot().await?;
+    let Some(name) = snapshot.cluster.spec.secret() else { return Ok(()) };
+    let secrets = Api::<Secret>::namespaced(editor.client.clone(), &editor.namespace);
+    // For a user who may not read Secrets, the operator's status says whether one is missing.
+    if !matches!(secrets.get_metadata_opt(name).await, Ok(None)) {
+        return Ok(());
+    }
+    let observed = snapshot.observed();
+    let holder = observed.current().find(|(_, view)| view.device.certificate.is_some());
+    let Some((holder, _)) = holder else { return Ok(()) };
+    let host = &snapshot.hosts[holder];
+    let node = node_name(host);
+    progress(&node, "reading the QDevice's certificate, which a new node needs");
+    let mut session = log_in(host).await.context(node.clone())?;
+    let certificates = session.qdevice_certificates().await.context(node)?;
+    store(editor, name, &certificates, &operator_accounts(&editor.client).await?).await
 }
 
 async fn obstacle(
