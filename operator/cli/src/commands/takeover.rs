@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use pvecm_core::pve::chores::{self, Chore};
-use pvecm_core::situation::guest_table::named_guests;
+use pvecm_core::situation::guest_table::GuestTable;
 use pvecm_core::situation::guest_table::takeover::Takeover;
 use pvecm_core::situation::removed_nodes::leftover_guests;
 use pvecm_crds::PveHost;
@@ -25,6 +25,7 @@ const REPORTED_WITHIN: Duration = Duration::from_secs(20);
 /// What can become of the guests and the settings of one node.
 pub struct Takeovers {
     node: String,
+    table: GuestTable,
     /// The hosts that can take guests, by the names of their nodes.
     others: BTreeMap<String, PveHost>,
     guests: BTreeMap<Takeover, BTreeSet<u32>>,
@@ -68,13 +69,14 @@ impl Takeovers {
             has_files: files(snapshot, &node) > 0,
             others,
             node,
+            table,
         }
     }
 
     /// The steps that give up guests.
     pub fn lost_guests(&self) -> impl Iterator<Item = String> {
         let lost = self.guests.iter().filter(|(takeover, _)| takeover.target().is_none());
-        lost.map(|(takeover, ids)| takeover.describe(ids))
+        lost.map(|(takeover, ids)| takeover.describe(&self.table, ids))
     }
 
     /// The steps that delete settings.
@@ -92,7 +94,7 @@ impl Takeovers {
         }
         let mut text = Text::default();
         text.line(format!("The guests and settings of {}:", self.node));
-        self.guests.iter().for_each(|(takeover, ids)| text.indented(takeover.describe(ids)));
+        self.guests.iter().for_each(|(takeover, ids)| text.indented(takeover.describe(&self.table, ids)));
         self.chores.iter().for_each(|(_, step)| text.indented(step));
         if self.guests.is_empty() && self.has_files {
             text.indented("move its templates");
@@ -118,12 +120,12 @@ impl Takeovers {
         for (takeover, ids) in std::mem::take(&mut self.guests) {
             if matches!(takeover, Takeover::Whole(_) | Takeover::FromReplica(_)) {
                 let question =
-                    format!("Do not wait for {}, and {}?", self.node, takeover.describe(&ids));
+                    format!("Do not wait for {}, and {}?", self.node, takeover.describe(&self.table, &ids));
                 if user::confirm(&question)? == Some(true) {
                     chosen.insert(takeover, ids);
                 }
             } else {
-                output::say(format!("{} stays with {}", named_guests(&ids), self.node))?;
+                output::say(format!("{} stays with {}", self.table.named(&ids), self.node))?;
             }
         }
         self.guests = chosen;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use pvecm_core::pve::ha::DisarmObstacle;
-use pvecm_core::situation::guest_table::named_guests;
+use pvecm_core::situation::guest_table::GuestTable;
 
 use super::guests::{movable_by_ha, outlook, running_on};
 use super::node_command::NodeCommand;
@@ -24,8 +24,10 @@ pub async fn drain(gate: &Gate, node: &str, command: &NodeCommand) -> anyhow::Re
     match command.run(node).await? {
         Ok(status) if status.success() => require_empty(gate, node).await,
         Ok(status) => {
-            let running = running_on(&gate.snapshot().await?, node).filter(|ids| !ids.is_empty());
-            let left = running.map(|ids| format!(", and {node} still runs {}", named_guests(&ids)));
+            let snapshot = gate.snapshot().await?;
+            let table = snapshot.guest_table();
+            let running = running_on(&snapshot, node).filter(|ids| !ids.is_empty());
+            let left = running.map(|ids| format!(", and {node} still runs {}", table.named(&ids)));
             let left = left.unwrap_or_default();
             refuse!("the drain command has failed ({status}){left}; {}", gate.stays(node))
         }
@@ -45,6 +47,7 @@ pub async fn require_empty(gate: &Gate, node: &str) -> anyhow::Result<()> {
     let mut before = None;
     while let Some(snapshot) = follower.next_snapshot().await? {
         let running = running_on(&snapshot, node);
+        let table = snapshot.guest_table();
         let is_ha_busy = is_ha_busy(&snapshot);
         let mut patience = REPORTED_WITHIN;
         match &running {
@@ -57,7 +60,7 @@ pub async fn require_empty(gate: &Gate, node: &str) -> anyhow::Result<()> {
             Some(ids) if ids.is_empty() => return Ok(()),
             Some(ids) => {
                 if running != before {
-                    follower.report(format!("waiting: {node} still runs {}", named_guests(ids)))?;
+                    follower.report(format!("waiting: {node} still runs {}", table.named(ids)))?;
                 }
                 let of_ha = outlook(&snapshot, node).map(|it| &movable_by_ha(&it) & ids);
                 if of_ha.as_ref().is_none_or(|of_ha| !of_ha.is_empty()) {
@@ -65,7 +68,7 @@ pub async fn require_empty(gate: &Gate, node: &str) -> anyhow::Result<()> {
                 }
                 let is_in_mode =
                     snapshot.cluster.maintenance().is_some_and(|it| it.moves_ha_guests);
-                left = remedy(ids, &of_ha.filter(|_| !is_in_mode).unwrap_or_default());
+                left = remedy(&table, ids, &of_ha.filter(|_| !is_in_mode).unwrap_or_default());
             }
         }
         if is_ha_busy {
@@ -80,15 +83,15 @@ pub async fn require_empty(gate: &Gate, node: &str) -> anyhow::Result<()> {
 }
 
 /// A rule of HA also undoes a manual migration. Only HA's maintenance mode prevents that.
-fn remedy(running: &BTreeSet<u32>, of_ha: &BTreeSet<u32>) -> String {
+fn remedy(table: &GuestTable, running: &BTreeSet<u32>, of_ha: &BTreeSet<u32>) -> String {
     let mut parts = Vec::new();
     let others = running - of_ha;
     if !others.is_empty() {
-        let guests = named_guests(&others);
+        let guests = table.named(&others);
         parts.push(format!("it still runs {guests}, which you have to migrate or shut down"));
     }
     if !of_ha.is_empty() {
-        let guests = named_guests(of_ha);
+        let guests = table.named(of_ha);
         parts.push(format!(
             "HA keeps {guests} there, so end the maintenance, and go on without --no-ha"
         ));
@@ -109,7 +112,7 @@ mod tests {
     #[test]
     fn no_manual_migration_is_advised_for_a_guest_that_ha_would_bring_back() {
         assert_eq!(
-            remedy(&[100, 101].into(), &[101].into()),
+            remedy(&GuestTable::default(), &[100, 101].into(), &[101].into()),
             "it still runs guest 100, which you have to migrate or shut down; HA keeps guest 101 \
              there, so end the maintenance, and go on without --no-ha"
         );

@@ -8,7 +8,6 @@ use kube::api::Patch;
 use kube::{Api, ResourceExt as _};
 use pvecm_core::rollout::maintenance::Options;
 use pvecm_core::rollout::maintenance::comeback::CEPH;
-use pvecm_core::situation::guest_table::named_guests;
 use pvecm_crds::PveCluster;
 use pvecm_crds::maintenance::{
     LEAVING_ANNOTATION, Maintenance, MaintenanceState, RETRY_ANNOTATION, WITHOUT_ANNOTATION,
@@ -220,8 +219,9 @@ impl Gate {
     }
 
     async fn mention_effects(&self, node: &str) -> anyhow::Result<()> {
-        let cluster = self.cluster().await?;
-        let Some(held) = cluster.maintenance() else { return Ok(()) };
+        let snapshot = self.snapshot().await?;
+        let Some(held) = snapshot.cluster.maintenance() else { return Ok(()) };
+        let table = snapshot.guest_table();
         let mut by_target: BTreeMap<Option<&str>, BTreeSet<u32>> = BTreeMap::new();
         for it in held.guests.iter().flat_map(|guests| &guests.moves) {
             by_target.entry(it.target.as_deref()).or_default().insert(it.guest);
@@ -229,9 +229,9 @@ impl Gate {
         for (target, ids) in by_target {
             match target {
                 Some(target) => {
-                    output::say(format!("{node}: moved {} to {target}", named_guests(&ids)))?;
+                    output::say(format!("{node}: moved {} to {target}", table.named(&ids)))?;
                 }
-                None => output::say(format!("{node}: still runs {}", named_guests(&ids)))?,
+                None => output::say(format!("{node}: still runs {}", table.named(&ids)))?,
             }
         }
         if held.noout_osds.is_empty() {

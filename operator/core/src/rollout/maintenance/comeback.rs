@@ -7,7 +7,7 @@ use super::moves::Method;
 use super::outlook::Outlook;
 use super::permission::Permission;
 use crate::pve::guest_needs::NeedKind;
-use crate::situation::guest_table::{GuestTable, named_guests};
+use crate::situation::guest_table::GuestTable;
 use crate::situation::problem::listed;
 
 /// The name under which all of Ceph is missing while it does not answer.
@@ -110,8 +110,8 @@ impl Comeback {
         let guests = self.missing_guests(held);
         match guests.len() {
             0 => {}
-            1 => parts.push(format!("{} does not run", named_guests(&guests))),
-            _ => parts.push(format!("{} do not run", named_guests(&guests))),
+            1 => parts.push(format!("{} does not run", self.table.named(&guests))),
+            _ => parts.push(format!("{} do not run", self.table.named(&guests))),
         }
         for id in held.guests.moves.iter().map(|it| it.guest).filter(|id| !self.is_waived(*id)) {
             let runs = |name: &&String| self.running_on(name).is_some_and(|it| it.contains(&id));

@@ -8,7 +8,6 @@ use super::moves::{Method, Move};
 use super::orders::{Action, MOST_ORDERS, Order, OrderState};
 use super::permission::Permission;
 use super::request::Maintenance;
-use crate::situation::guest_table::named_guests;
 
 /// Why orders have not had their effect yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -105,7 +104,7 @@ impl Maintenance {
         }
         let Some(first) = pending.first() else { return failure };
         let alike = pending.iter().filter(|it| it.target.is_some() == first.target.is_some());
-        let guests = named_guests(&alike.flat_map(|it| &it.guests).copied().collect());
+        let guests = self.comeback.table.named(&alike.flat_map(|it| &it.guests).copied().collect());
         let doing = if first.target.is_some() { "migrating" } else { "starting" };
         Some(Delay::Pending(format!("{doing} {guests}")))
     }

@@ -15,7 +15,6 @@ use super::placement::{Placement, Placer};
 use super::request::Maintenance;
 use super::standing::{Objection, Standing};
 use crate::pve::ha::DisarmObstacle;
-use crate::situation::guest_table::named_guests;
 use crate::situation::observed::ObservedCluster;
 
 /// After this time, the problems of a node that has not returned are notified.
@@ -299,7 +298,7 @@ impl Judge<'_> {
         if left.is_empty() {
             return Ok(());
         }
-        let guests = named_guests(&left);
+        let guests = self.maintenance.comeback.table.named(&left);
         Err(Hold::Pending(format!(
             "{node} runs {guests}, which a reboot would shut down; migrate or stop such guests"
         )))

@@ -8,7 +8,7 @@ use super::options::Options;
 use super::orders::{Capacity, WorkReport};
 use super::outlook::Outlook;
 use crate::pve::guest_needs::NeedKind;
-use crate::situation::guest_table::{Guest, GuestTable, Hindrance, Recovery, named_guests};
+use crate::situation::guest_table::{Guest, GuestTable, Hindrance, Recovery};
 
 /// A node keeps this much memory free for itself.
 const RESERVED_MIB: u32 = 256;
@@ -72,7 +72,8 @@ enum Mismatch<'a> {
 
 /// The fates of the guests of one node.
 #[derive(Debug, Clone)]
-pub struct Placement {
+pub struct Placement<'a> {
+    table: &'a GuestTable,
     node: String,
     fates: BTreeMap<Fate, BTreeSet<u32>>,
     /// The guests that HA's maintenance mode would leave on the node, as messages.
@@ -92,9 +93,10 @@ const NOT_APPROVED: &str = "the approved plan does not stop such guests, so migr
 
 impl<'a> Placer<'a> {
     /// Places these guests of a node on the `others`, the largest first.
-    pub fn place(&self, node: &'a str, ids: &BTreeSet<u32>, others: &[&'a str]) -> Placement {
+    pub fn place(&self, node: &'a str, ids: &BTreeSet<u32>, others: &[&'a str]) -> Placement<'a> {
         let is_final = self.options.is_leaving;
         let mut placement = Placement {
+            table: self.table,
             node: node.to_owned(),
             fates: BTreeMap::new(),
             unmovable: Vec::new(),
@@ -278,13 +280,13 @@ impl<'a> Placer<'a> {
     }
 }
 
-impl Placement {
+impl Placement<'_> {
     /// Why the node must stay up. Each message has a next step.
     pub fn obstacles(&self) -> Vec<String> {
         let refusal = |(fate, ids): (&Fate, &BTreeSet<u32>)| {
             let Fate::Refused(why, step) = fate else { return None };
             let node = &self.node;
-            let guests = named_guests(ids);
+            let guests = self.table.named(ids);
             Some(if self.is_final {
                 format!("{guests} cannot leave {node}, because {why}; {step}")
             } else {
@@ -316,7 +318,7 @@ impl Placement {
             effects.entry([before.to_owned(), after]).or_default().extend(ids);
         }
         let line = |([before, after], ids): ([String; 2], _)| {
-            format!("{}: {before} {} {after}", self.node, named_guests(&ids))
+            format!("{}: {before} {} {after}", self.node, self.table.named(&ids))
         };
         effects.into_iter().map(line).collect()
     }

@@ -7,7 +7,6 @@ use super::permission::{MaintenanceState, Permission};
 use super::permit::Judge;
 use super::preflight::packages;
 use super::run::{Run, RunKind, RunState, Step};
-use crate::situation::guest_table::named_guests;
 use crate::situation::problem::listed;
 
 /// The hosts may report the failure of an order before they report that it was not needed.
@@ -209,11 +208,15 @@ impl Judge<'_> {
                 let guests = if down.is_empty() {
                     "its guests run on the other nodes".to_owned()
                 } else {
-                    format!("its guests run on the other nodes, except {}", named_guests(&down))
+                    format!("its guests run on the other nodes, except {}", self.named(&down))
                 };
                 Err(Halt::Wait(format!("waiting for {node} to boot, while {guests}")))
             }
         }
+    }
+
+    fn named(&self, guests: &BTreeSet<u32>) -> String {
+        self.maintenance.comeback.table.named(guests)
     }
 
     fn await_guests(&self, run: &mut Run, node: &str, idle_secs: i64) -> Result<(), Halt> {
@@ -232,13 +235,13 @@ impl Judge<'_> {
             None => return Err(Halt::Wait(format!("{node}: its agent reports no guests"))),
         };
         if !away.is_empty() {
-            let waiting = format!("{node}: waiting for {}", named_guests(&away));
+            let waiting = format!("{node}: waiting for {}", self.named(&away));
             if run.message != waiting || idle_secs < HA_RETURNS_WITHIN_SECS {
                 return Err(Halt::Wait(waiting));
             }
-            run.report.push(format!("{node}: no longer runs {}", named_guests(&away)));
+            run.report.push(format!("{node}: no longer runs {}", self.named(&away)));
         } else if !before.is_empty() {
-            run.report.push(format!("{node}: runs {} as before", named_guests(&before)));
+            run.report.push(format!("{node}: runs {} as before", self.named(&before)));
         }
         run.guests.clear();
         if run.boot_id.take().is_some_and(|old| self.boot_id(node).is_some_and(|now| now != old)) {

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::recovery::Recovery;
 use super::table::{Guest, GuestTable};
-use super::wording::named_guests;
 use crate::pve::guest_needs::NeedKind;
 
 /// What the other nodes can do for a guest. The texts are clauses that give the reason.
@@ -30,8 +29,8 @@ impl Takeover {
     }
 
     /// One line for the plan.
-    pub fn describe(&self, ids: &BTreeSet<u32>) -> String {
-        let guests = named_guests(ids);
+    pub fn describe(&self, table: &GuestTable, ids: &BTreeSet<u32>) -> String {
+        let guests = table.named(ids);
         match self {
             Self::Whole(node) => format!("recover {guests} on {node}"),
             Self::FromReplica(node) => {

@@ -67,8 +67,9 @@ fn a_guest_of_a_lost_node_goes_where_its_disks_are() {
         .push_str("\nzfspool: tank\n\tpool tank\n");
     references.insert(ReferenceKind::ReplicationJob, "local: 101-0\n\ttarget n1\n".to_owned());
     site.minute_with(None, Options::default());
-    let takeovers = site.case.maintenance.comeback.table.takeovers("n3", &["n1", "n2"]);
-    let lines: Vec<_> = takeovers.iter().map(|(takeover, ids)| takeover.describe(ids)).collect();
+    let table = &site.case.maintenance.comeback.table;
+    let takeovers = table.takeovers("n3", &["n1", "n2"]);
+    let lines: Vec<_> = takeovers.iter().map(|(takeover, ids)| takeover.describe(table, ids)).collect();
     let expected = [
         "recover guest 100 on n1",
         "recover guest 101 on n1, without the writes since the last replication",
