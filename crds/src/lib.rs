@@ -13,6 +13,7 @@ pub mod cluster;
 pub mod condition;
 pub mod convert;
 pub mod decode;
+pub mod edit_report;
 pub mod file_edit;
 mod file_history;
 pub mod host;

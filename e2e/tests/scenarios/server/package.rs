@@ -95,7 +95,12 @@ fn leaves_other_software_alone() -> Result<()> {
 /// Root's kubeconfig follows a new address, and enrolled hosts still use the old one.
 fn follows_its_settings(site: &Site) -> Result<()> {
     let server = site.server()?;
-    let set = |address: &str| format!("echo 'address: {address}' > /etc/pvecm-server/config.yaml");
+    // Notepad saves the file in this way.
+    let set = |address: &str| {
+        format!(
+            r"printf 'address:  {address}\r\n' | iconv -t UTF-16 > /etc/pvecm-server/config.yaml"
+        )
+    };
     refuses(&server, &format!("{}; pvecm-server init", set("localhost")), "hosts cannot reach")?;
     let address = server.address(Network::Net1);
     server.sh(&set(&address))?;

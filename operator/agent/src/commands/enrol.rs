@@ -245,4 +245,19 @@ mod tests {
         let error = install(Path::new("/proc/no/bootstrap.yaml"), &bootstrap).unwrap_err();
         assert!(format!("{error:#}").contains("cannot write /proc/no/bootstrap.yaml"), "{error:#}");
     }
+
+    #[test]
+    fn a_file_from_an_editor_of_windows_is_read_like_a_clean_one() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("n1.yaml");
+        let marked = format!("\u{feff}{}", FILE.replace('\n', " \r\n").replace(": ", ":  "));
+        let wide = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let shown = |bootstrap: Bootstrap| serde_yaml::to_string(&bootstrap).unwrap();
+        let clean = shown(read(FILE, "n1", false).unwrap());
+        for bytes in [marked.into_bytes(), wide] {
+            fs::write(&path, bytes).unwrap();
+            assert_eq!(shown(read(&text(&path).unwrap(), "n1", false).unwrap()), clean);
+            assert_eq!(shown(crate::api::read_bootstrap(&path).unwrap()), clean);
+        }
+    }
 }

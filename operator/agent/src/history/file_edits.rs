@@ -31,11 +31,12 @@ pub(crate) struct FileEdits {
 
 impl FileEdits {
     /// Reads the history once. Without one, there are no edits.
-    pub fn read(host: &Host) -> Vec<FileEdit> {
+    pub fn read(host: &Host) -> Result<Vec<FileEdit>, HistoryError> {
         let mut found = Self::default();
-        let state = Store::open_existing(host).and_then(|store| store.ok()?.state().ok());
-        let is_read = state.is_some_and(|state| found.update(host, &state).is_ok());
-        if is_read { found.edits } else { Vec::new() }
+        if let Some(store) = Store::open_existing(host).transpose()? {
+            found.update(host, &store.state()?)?;
+        }
+        Ok(found.edits)
     }
 
     pub(super) fn update(&mut self, host: &Host, state: &State) -> Result<(), HistoryError> {
@@ -120,12 +121,11 @@ fn undo(version: &Version, before: Option<&Version>, host: &str) -> String {
     let path = shell::word(&format!("/etc/pve/{}", version.path));
     let command = match before.filter(|it| it.kind == Kind::File) {
         Some(before) => format!("`pvecmctl files restore {path} --version {}`", before.id),
-        None => format!("`rm {path}`"),
+        None => format!("`pvecmctl files restore {path} --version {} --delete`", version.id - 1),
     };
     match Topic::of(&version.path) {
-        Some(Topic::Corosync) => "run `pvecmctl manual-edit revert` for a manual edit, or else \
-                                  `pvecmctl undo`"
-            .to_owned(),
+        // Only the operator knows whether one of its changes has made the edit.
+        Some(Topic::Corosync) => "run `pvecmctl history`, which prints the step".to_owned(),
         Some(Topic::Firewall) => format!(
             "run {command} on {host}. Without quorum, first run `pve-firewall stop` on each node, and \
              `pve-firewall start` afterwards"

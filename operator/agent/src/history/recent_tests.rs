@@ -156,6 +156,8 @@ fn an_edit_of_a_setting_is_listed_with_its_keys_and_its_way_back() {
     let typo = edit("storage.cfg", ["nfs: nas\n\tserver secret\n", "nfs: nsa\n\tserver secret\n"]);
     assert_eq!(typo.keys, ["nfs:nas", "nfs:nsa"]);
     assert!(typo.undo.starts_with("run `pvecmctl files restore /etc/pve/storage.cfg --version "));
+    let created = edit("datacenter.cfg", ["keyboard: de\n"; 2]);
+    assert!(created.undo.contains("files restore") && created.undo.contains(" --delete`"));
     let rule = edit("firewall/cluster.fw", ["[RULES]\n", "[RULES]\nIN DROP -p udp\n"]);
     assert!(rule.keys == ["[RULES]"] && rule.undo.contains("pve-firewall stop"), "{rule:?}");
     let [old, new] = ["totem {\nkey: a\n}\n", "totem {\nkey: b\ntoken: 9000\n}\n"];

@@ -18,7 +18,6 @@ use crate::output::render::diff::unified;
 use crate::output::render::{affected, problems};
 use crate::output::{Listing, Text, Tone, age, print_listing, select_columns, terms};
 use crate::source::live::{self, ClusterSnapshot};
-use crate::source::manual_edits;
 
 const CLUSTER_HELP: &str = "The cluster [default: the only one], or the name or \
     number of a change to show in full";
@@ -76,7 +75,7 @@ pub async fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict
 /// The manual edits of corosync.conf.
 fn by_hand(snapshot: &ClusterSnapshot) -> Text {
     let mut text = Text::default();
-    let edits = manual_edits::all(snapshot);
+    let edits = snapshot.edit_report().manual_edits();
     if !edits.is_empty() {
         text.blank();
         text.styled(Tone::Heading, "Manual edits");
@@ -84,7 +83,7 @@ fn by_hand(snapshot: &ClusterSnapshot) -> Text {
     for edit in edits {
         text.line(format!("At {}, {edit}.", problems::clock(&edit.time, &problems::now())));
     }
-    if manual_edits::before_last(snapshot).is_some() {
+    if snapshot.edit_report().config_before_manual_edit().is_some() {
         text.line("To take the last one back, run `kubectl pvecm manual-edit revert`.");
     }
     text

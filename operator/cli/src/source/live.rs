@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
+use pvecm_crds::edit_report::EditReport;
 use anyhow::{Context as _, bail};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -247,6 +248,10 @@ impl ClusterSnapshot {
     /// The table of guests, from the current reports.
     pub fn guest_table(&self) -> GuestTable {
         GuestTable::new(&self.observed())
+    }
+
+    pub fn edit_report(&self) -> EditReport<'_> {
+        EditReport::newest(&self.observed(), self.hosts.iter(), self.changes.iter())
     }
 
     /// The planner's input.

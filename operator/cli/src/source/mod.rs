@@ -4,6 +4,5 @@ pub mod copy_reports;
 pub mod files;
 pub mod live;
 pub mod liveness;
-pub mod manual_edits;
 pub mod plan;
 pub mod present;

@@ -37,6 +37,9 @@ pub fn all(facts: &Facts) -> Vec<Line> {
     } else {
         lines.extend(cluster::lines(&facts.seen, &facts.problems));
         lines.extend(recent_edits(facts).iter().map(cluster::edit_line));
+        if let Err(error) = &facts.edits {
+            lines.push(Line::note("history", format!("the recent edits are unknown: {error}")));
+        }
         lines.extend(verdict::lines(facts));
         lines.extend(facts.last_boot.as_ref().and_then(cluster::boot_line));
         lines.extend(facts.copy.clone());
@@ -113,9 +116,10 @@ fn recent_edits(facts: &Facts) -> Vec<FileEdit> {
     let codes =
         facts.problems.iter().map(|it| it.code).chain(is_silent.then_some(Code::AgentSilent));
     let from = facts.now - SignedDuration::from_hours(1);
+    let edits = facts.edits.as_deref().unwrap_or_default();
     let related: Vec<_> =
-        codes.flat_map(|code| FileEdit::related(&facts.edits, code, from, facts.now)).collect();
-    facts.edits.iter().filter(|edit| related.contains(edit)).cloned().collect()
+        codes.flat_map(|code| FileEdit::related(edits, code, from, facts.now)).collect();
+    edits.iter().filter(|edit| related.contains(edit)).cloned().collect()
 }
 
 fn api_server(facts: &Facts) -> Vec<Line> {
@@ -127,6 +131,8 @@ fn api_server(facts: &Facts) -> Vec<Line> {
         Err(unreached @ ConnectivityError::Silent { .. }) if bootstrap.has_server_on_node() => {
             let next = if recent_edits(facts).iter().any(|it| it.topic() == Some(Topic::Firewall)) {
                 "First take back the recent edit of the firewall"
+            } else if facts.edits.is_err() {
+                "First check the firewall with `pve-firewall compile`"
             } else {
                 REPLACEMENT_STEPS
             };

@@ -19,6 +19,7 @@ use pvecm_crds::file_edit::FileEdit;
 use pvecm_crds::trials::TrialRow;
 use tokio::sync::mpsc;
 
+use crate::history::HistoryError;
 use super::cluster::diagnose;
 use super::line::Line;
 use crate::adapters::{run_within, watch};
@@ -99,7 +100,7 @@ pub struct Facts {
     /// The result of the health checks.
     pub problems: Vec<Problem>,
     /// The last edits of the cluster's settings.
-    pub edits: Vec<FileEdit>,
+    pub edits: Result<Vec<FileEdit>, HistoryError>,
     /// This node's rows of the table of trials, which it has just run.
     pub trials: Vec<TrialRow>,
     /// How the previous boot ended.

@@ -49,7 +49,7 @@ fn healthy() -> Facts {
     let packages = [("corosync", "3.1.9"), ("pve-cluster", "9.0.6")];
     Facts {
         now: Timestamp::UNIX_EPOCH,
-        edits: Vec::new(),
+        edits: Ok(Vec::new()),
         bootstrap: BootstrapFile::Read {
             bootstrap: Box::new(serde_json::from_value(bootstrap).unwrap()),
             mode: 0o600,
@@ -389,4 +389,11 @@ async fn a_write_that_hangs_does_not_hide_an_outdated_pmxcfs() {
         let of_pmxcfs: Vec<_> = codes.filter(|code| code.starts_with("Pmxcfs")).collect();
         assert_eq!(of_pmxcfs, [expected], "{problems:?}");
     }
+}
+
+#[test]
+fn a_history_that_cannot_be_read_is_not_taken_for_one_without_edits() {
+    one(Note, "history: the recent edits are unknown", |facts| {
+        facts.edits = Err(rusqlite::Error::InvalidQuery.into());
+    });
 }

@@ -11,7 +11,7 @@ use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::EditFlags;
 use crate::exit::Verdict;
 use crate::source::live::ClusterSnapshot;
-use crate::source::{manual_edits, present};
+use crate::source::{present};
 
 /// The `manual-edit` commands.
 #[derive(Debug, clap::Subcommand)]
@@ -45,7 +45,7 @@ pub fn revert(spec: &mut PveClusterSpec, snapshot: &ClusterSnapshot) -> anyhow::
     let observed = snapshot.observed();
     let has_drift = snapshot.cluster.reported().is_some_and(|status| !status.drift.is_empty());
     let present = observed.file_in_force().and_then(|file| file.text.as_deref());
-    if let Some((before, after)) = manual_edits::before_last(snapshot).zip(present)
+    if let Some((before, after)) = snapshot.edit_report().config_before_manual_edit().zip(present)
         && !has_drift
     {
         return Undo::between(before, after, &observed.hosts)?.edit(spec);

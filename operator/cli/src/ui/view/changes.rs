@@ -12,7 +12,6 @@ use crate::dialogue::earlier::Earlier;
 use crate::output::render::affected;
 use crate::output::render::problems::{clock, now};
 use crate::source::live::{ClusterSnapshot, condition, released};
-use crate::source::manual_edits;
 use crate::ui::action::Kind;
 use crate::ui::page::ClusterId;
 use crate::ui::state::{State, Tone};
@@ -40,8 +39,8 @@ fn last_edit(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
 
 /// The manual edits of corosync.conf. The last one can be taken back.
 fn by_hand(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
-    let edits = manual_edits::all(snapshot);
-    let can_revert = manual_edits::before_last(snapshot).is_some();
+    let edits = snapshot.edit_report().manual_edits();
+    let can_revert = snapshot.edit_report().config_before_manual_edit().is_some();
     let now = now();
     let rows = html! {
         @for (at, edit) in edits.iter().enumerate() {

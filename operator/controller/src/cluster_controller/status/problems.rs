@@ -12,6 +12,7 @@ use pvecm_core::health::{
 use pvecm_core::reason::Means;
 use pvecm_core::rollout::{Status, WaitReason};
 use pvecm_crds::PveCluster;
+use pvecm_crds::edit_report::EditReport;
 use pvecm_crds::file_edit::FileEdit;
 use pvecm_crds::problem::Problem;
 
@@ -164,15 +165,14 @@ fn list_entry(
     entry
 }
 
-/// Each host records all edits, so the one that has seen the newest counts.
 fn add_recent_edits(problems: &mut [Problem], seen: &Observation) {
-    let of_hosts = seen.hosts.values().filter_map(|it| it.status.as_ref()?.health.as_ref());
-    let lists = of_hosts.map(|health| health.file_edits.as_slice()).rev();
-    let edits = lists.max_by_key(|edits| edits.first().map(|edit| &edit.time)).unwrap_or_default();
+    let hosts = seen.hosts.iter().map(|(name, host)| (name, host.as_ref()));
+    let changes = seen.changes.iter().map(AsRef::as_ref);
+    let edits = EditReport::newest(&seen.state.observed, hosts, changes).edits();
     for problem in problems {
         let Some(Time(since)) = problem.since else { continue };
         let [from, to] = [since - FileEdit::LEAD, since + CLOCKS_DIFFER];
-        problem.recent_edits = FileEdit::related(edits, Code::named(&problem.code), from, to);
+        problem.recent_edits = FileEdit::related(&edits, Code::named(&problem.code), from, to);
     }
 }
 
