@@ -40,6 +40,15 @@
     exit: 1
   - run: create three-nodes root@n1 root@n2 root@n3 --allow-host-edits --allow-lost-settings --package pvecm-agent.deb --yes
 
+# A host with its own kernel answers late while it starts a process, so its links are slow.
+- name: slow-host
+  short: true
+  members: [n1, n2, n3]
+  do:
+  - run: export > spec.yaml
+  - {on: [desk], sh: "sed -i 's/^    number: 0/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
+  - run: apply -f spec.yaml --yes
+
 - name: guests
   short: true
   members: [n1, n2, n3]
@@ -129,8 +138,8 @@
     sh: |
       sed -i '/confirmTimeoutSeconds:/d' spec.yaml
       sed -i 's/^  rollout:/&\n    confirmTimeoutSeconds: 40/' spec.yaml
-  # A host with its own kernel answers late while it starts a process, so its links are slow.
-  - {on: [desk], sh: "sed -i 's/^    number: 0/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
+  # The adoption has written a new spec.
+  - {on: [desk], sh: "grep -q roundTrip spec.yaml || sed -i 's/^    number: 0/&\\n    limits: {roundTripMillis: 100}/' spec.yaml"}
   - run: apply -f spec.yaml --yes
 
 - name: node-add
