@@ -197,3 +197,43 @@ tests:
       exp_annotations:
         summary: The token of PveHost pve/n2 expires within 12 hours or has expired.
         runbook_url: operator/docs/runbooks/PvecmHostTokenExpiring.md
+
+- name: an unchanged copy is rehearsed every day, another no longer, and a third never
+  interval: 4m
+  input_series:
+  - {series: 'pvecm_operator_cluster_copy_written_timestamp_seconds{namespace="pve", name="fine"}', values: '0x900'}
+  - {series: 'pvecm_operator_cluster_copy_rehearsed_timestamp_seconds{namespace="pve", name="fine"}', values: '0+3600x900'}
+  - {series: 'pvecm_operator_cluster_copy_written_timestamp_seconds{namespace="pve", name="old"}', values: '0+3600x900'}
+  - {series: 'pvecm_operator_cluster_copy_rehearsed_timestamp_seconds{namespace="pve", name="old"}', values: '0x900'}
+  - {series: 'pvecm_operator_cluster_copy_written_timestamp_seconds{namespace="pve", name="never"}', values: '0x900'}
+  alert_rule_test:
+  - eval_time: 47h
+    alertname: PvecmOutsideCopyOld
+    exp_alerts: []
+  - eval_time: 51h
+    alertname: PvecmOutsideCopyOld
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: pve, name: old}
+      exp_annotations:
+        summary: The outside copy of PveCluster pve/old has not passed a rehearsal for two days.
+        runbook_url: operator/docs/runbooks/PvecmOutsideCopyOld.md
+    - exp_labels: {severity: warning, namespace: pve, name: never}
+      exp_annotations:
+        summary: The outside copy of PveCluster pve/never has not passed a rehearsal for two days.
+        runbook_url: operator/docs/runbooks/PvecmOutsideCopyOld.md
+
+- name: the PveCluster of a host is missing
+  interval: 1m
+  input_series:
+  - {series: 'pvecm_operator_host_without_cluster{namespace="pve", host="n1"}', values: '1x30'}
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: PvecmHostWithoutCluster
+    exp_alerts: []
+  - eval_time: 16m
+    alertname: PvecmHostWithoutCluster
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: pve, host: n1}
+      exp_annotations:
+        summary: PveHost pve/n1 is a member of a cluster whose PveCluster is missing.
+        runbook_url: operator/docs/runbooks/PvecmHostWithoutCluster.md

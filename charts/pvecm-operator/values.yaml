@@ -69,6 +69,8 @@ serviceAccount:
   automountServiceAccountToken: true
 
 rbac:
+  # Create the operator's roles and their bindings. The admission policies are created in any case.
+  create: true
   # Extend the ClusterRoles view, edit and admin to PveClusters, PveHosts and PveChanges. None of
   # them may create a PveChange or write a status. Only admin may approve.
   aggregate: true
@@ -96,7 +98,8 @@ monitoring:
     enabled: null
     # Labels by which Prometheus selects the PrometheusRule.
     labels: {}
-    # URL of this repository, with a trailing slash. It is the prefix of each alert's runbook URL.
+    # URL of this repository, with a trailing slash. It is the prefix of each alert's `runbook_url`.
+    # Without it, the alerts have the page's path in `runbook` instead.
     repositoryUrl: ""
   dashboard:
     # Create a ConfigMap with a dashboard for Grafana's sidecar.
@@ -114,6 +117,9 @@ securityContext:
   runAsUser: 65532
   # Group ID of the operator. Set it to null where the platform assigns one.
   runAsGroup: 65532
+
+# Fields of the pods' security context. They replace those that the chart sets.
+podSecurityContext: {}
 
 # Extra command-line arguments for the operator.
 extraArgs: []
@@ -136,3 +142,5 @@ nodeSelector: {kubernetes.io/arch: amd64}
 tolerations: []
 # Affinity rules of the pods.
 affinity: {}
+# Topology spread constraints of the pods. They replace the chart's own.
+topologySpreadConstraints: []

@@ -51,6 +51,8 @@ pub use crate::transfer_type::TransferType;
 /// The annotation by which one command lets its changes disarm HA, although the spec says `RequireIdle`.
 /// It counts only with the value of [`PveCluster::disarm_token`].
 pub const DISARM_ANNOTATION: &str = "pvecm.io/disarm-ha";
+/// With the value `true`, this annotation ends a pause that the hosts remember of an earlier `PveCluster`.
+pub const RESUMED_ANNOTATION: &str = "pvecm.io/resumed";
 
 /// The desired state of the cluster. An unset setting is not managed: it keeps its current value on
 /// the hosts. A setting that you remove gets its earlier value back.

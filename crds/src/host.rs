@@ -167,6 +167,24 @@ pub struct PveHostSpec {
     pub rehearsal: Option<RehearsalRequest>,
 }
 
+impl PveHost {
+    /// Whether a cluster claims the host, or its last report shows a member or a witness in use. The
+    /// account of such a host outlives this object (ADR 35).
+    pub fn is_in_cluster(&self) -> bool {
+        let is_dead = self.spec.absence.as_ref().is_some_and(|it| it.kind == AbsenceKind::Dead);
+        let is_used = |status: &PveHostStatus| {
+            self.has_corosync_conf() || status.cluster.is_some() || !status.clusters.is_empty()
+        };
+        !is_dead && self.status.as_ref().is_some_and(is_used)
+    }
+
+    /// Whether the host's last report has a corosync.conf.
+    pub fn has_corosync_conf(&self) -> bool {
+        let files = self.status.as_ref().and_then(|status| status.files.as_ref());
+        files.is_some_and(|it| it.disk.is_some() || it.pmxcfs.is_some())
+    }
+}
+
 impl PveHostSpec {
     /// Adds these names to `acceptedLosses`.
     pub fn accept_losses(&mut self, names: &[String]) {

@@ -59,6 +59,24 @@ groups:
     annotations:
       summary: 'The token of PveHost {{ $labels.namespace }}/{{ $labels.host }} expires within 12 hours or has expired.'
       runbook_url: operator/docs/runbooks/PvecmHostTokenExpiring.md
+  - alert: PvecmOutsideCopyOld
+    # A cluster that does not change gets no new copy, but its copy is checked and rehearsed every day.
+    expr: |-
+      time() - max by (namespace, name) (
+        pvecm_operator_cluster_copy_rehearsed_timestamp_seconds or pvecm_operator_cluster_copy_written_timestamp_seconds
+      ) > 2 * 86400
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: 'The outside copy of PveCluster {{ $labels.namespace }}/{{ $labels.name }} has not passed a rehearsal for two days.'
+      runbook_url: operator/docs/runbooks/PvecmOutsideCopyOld.md
+  - alert: PvecmHostWithoutCluster
+    expr: max by (namespace, host) (pvecm_operator_host_without_cluster) == 1
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: 'PveHost {{ $labels.namespace }}/{{ $labels.host }} is a member of a cluster whose PveCluster is missing.'
+      runbook_url: operator/docs/runbooks/PvecmHostWithoutCluster.md
   - alert: PvecmOperatorNoLeader
     expr: absent(pvecm_operator_leader == 1)
     for: 5m

@@ -55,8 +55,8 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end -}}
 
 {{/*
-The operator's RBAC rules. It sets finalizers on PveClusters and PveHosts, and an admission policy
-allows no other edit of them. It lacks the verb `approve`, which is for administrators.
+The operator's RBAC rules. It sets finalizers on PveClusters and PveHosts, and the owners of the hosts'
+accounts. Admission policies allow no other edit of them. It lacks the verb `approve`, which is for administrators.
 */}}
 {{- define "pvecm.rules" -}}
 - apiGroups: [pvecm.io]
@@ -74,6 +74,12 @@ allows no other edit of them. It lacks the verb `approve`, which is for administ
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get, list, watch]
+- apiGroups: [""]
+  resources: [serviceaccounts]
+  verbs: [patch]
+- apiGroups: [rbac.authorization.k8s.io]
+  resources: [roles, rolebindings]
+  verbs: [patch]
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [create, patch]

@@ -50,7 +50,10 @@ spec:
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- if gt (int .Values.replicas) 1 }}
+      {{- if .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- toYaml .Values.topologySpreadConstraints | nindent 8 }}
+      {{- else if gt (int .Values.replicas) 1 }}
       topologySpreadConstraints:
       - maxSkew: 1
         topologyKey: kubernetes.io/hostname
@@ -59,15 +62,14 @@ spec:
           matchLabels:
             {{- include "pvecm.selector" . | nindent 12 }}
       {{- end }}
+      {{- $security := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") }}
+      {{- range $key := list "runAsUser" "runAsGroup" }}
+      {{- with get ($.Values.securityContext | default dict) $key }}
+      {{- $_ := set $security $key (int64 .) }}
+      {{- end }}
+      {{- end }}
       securityContext:
-        runAsNonRoot: true
-        {{- with (.Values.securityContext).runAsUser }}
-        runAsUser: {{ int64 . }}
-        {{- end }}
-        {{- with (.Values.securityContext).runAsGroup }}
-        runAsGroup: {{ int64 . }}
-        {{- end }}
-        seccompProfile: {type: RuntimeDefault}
+        {{- mergeOverwrite $security (.Values.podSecurityContext | default dict) | toYaml | nindent 8 }}
       containers:
       - name: operator
         image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}"

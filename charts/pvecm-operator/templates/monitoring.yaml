@@ -29,7 +29,8 @@ metadata:
   labels:
     {{- include "pvecm.labelsWith" (list $ .labels) | nindent 4 }}
 spec:
-  {{- $.Files.Get "files/alerts.yaml" | replace "runbook_url: " (print "runbook_url: " .repositoryUrl) | nindent 2 }}
+  {{- $runbook := ternary "runbook: " (print "runbook_url: " .repositoryUrl) (empty .repositoryUrl) }}
+  {{- $.Files.Get "files/alerts.yaml" | replace "runbook_url: " $runbook | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- with (.Values.monitoring).dashboard }}

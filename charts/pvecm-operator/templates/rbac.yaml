@@ -1,4 +1,5 @@
 {{- $root := . -}}
+{{- if dig "create" true (.Values.rbac | default dict) }}
 {{- if .Values.watchNamespaces }}
 {{- range .Values.watchNamespaces }}
 apiVersion: rbac.authorization.k8s.io/v1
@@ -86,3 +87,4 @@ subjects:
 - kind: ServiceAccount
   name: {{ include "pvecm.serviceAccountName" . }}
   namespace: {{ .Release.Namespace }}
+{{- end }}

@@ -13,13 +13,16 @@ macro_rules! host_of {
 }
 
 /// A running cluster cannot be renamed: corosync keeps its name, and certificates contain it. The
-/// rule compares the effective names, so it also applies when `clusterName` is first set.
+/// rule compares the effective names, so it also applies when `clusterName` is first set. A name that the
+/// hosts do not have can be corrected, as after the object was renamed in Git.
 pub(super) fn name_stays() -> Rule {
     Rule::new(
         "(has(self.spec.clusterName) ? self.spec.clusterName : self.metadata.name) == \
-         (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name)",
+         (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name) || \
+         has(oldSelf.status) && has(oldSelf.status.conditions) && \
+         oldSelf.status.conditions.exists(c, c.reason == 'ForeignCluster')",
     )
-    .message("the cluster's name (`spec.clusterName`, else `metadata.name`) is immutable")
+    .message("the cluster's name (`spec.clusterName`, else `metadata.name`) is immutable, unless its hosts have another one")
 }
 
 /// Without `clusterName` the object's name is used, which may be too long or contain dots. The

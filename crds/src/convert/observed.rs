@@ -76,7 +76,9 @@ pub fn observed_with_unreadable<'a>(
             views.insert(name.clone(), unreadable_view(host, &error, uid));
             continue;
         }
-        let mut view = host_view_or_unreadable(host, connected, now, uid);
+        // An object that was created again has its agent's heartbeat before its report.
+        let has_reported = host.status.as_ref().is_some_and(|it| it.hostname.is_some());
+        let mut view = host_view_or_unreadable(host, connected && has_reported, now, uid);
         for file in view.pmxcfs_file.iter_mut().chain(&mut view.disk_file) {
             let known = texts.get(file.digest.to_string().as_str());
             file.text = file.text.take().or_else(|| known.map(|known| known.text.clone()));

@@ -296,6 +296,32 @@ fn monitoring_objects_are_optional() -> Result<()> {
 }
 
 #[test]
+fn no_alert_has_a_link_that_cannot_open() -> Result<()> {
+    let objects = objects(&ALL)?;
+    let rules = find(&objects, "PrometheusRule")?.to_string();
+    ensure!(rules.contains("operator/docs/runbooks/") && !rules.contains("runbook_url"), "{rules}");
+    Ok(())
+}
+
+#[test]
+fn the_roles_the_spread_and_the_security_context_can_be_the_users_own() -> Result<()> {
+    let objects = objects(&[
+        "--set=rbac.create=false,replicas=2",
+        "--set=podSecurityContext.fsGroup=7,podSecurityContext.runAsUser=8",
+        "--set=topologySpreadConstraints[0].topologyKey=zone",
+    ])?;
+    for kind in ["ClusterRoleBinding", "RoleBinding"] {
+        ensure!(find(&objects, kind).is_err(), "there is a {kind}");
+    }
+    let pod = pod(&objects)?;
+    ensure!(pod["topologySpreadConstraints"] == json!([{"topologyKey": "zone"}]), "{pod}");
+    let expected = json!({"fsGroup": 7, "runAsUser": 8, "runAsGroup": 65532, "runAsNonRoot": true,
+        "seccompProfile": {"type": "RuntimeDefault"}});
+    ensure!(pod["securityContext"] == expected, "{pod}");
+    Ok(())
+}
+
+#[test]
 fn alerts_and_runbooks_match() -> Result<()> {
     let alerts = fs::read_to_string(chart::folder().join("files/alerts.yaml"))?;
     let alerts = chart::read(&alerts)?.pop().context("no alerts")?;

@@ -17,20 +17,25 @@
         src: "{{ agent_package }}"
         dest: /var/cache/pvecm-agent.deb
         mode: "0644"
+      register: copied
 
+    # With --check, a step cannot be tried if the one before would have changed the host.
     - name: Install the agent
+      when: not (ansible_check_mode and copied.changed)
       ansible.builtin.apt:
         deb: /var/cache/pvecm-agent.deb
         install_recommends: false
 
     - name: Check the enrolment
       ansible.builtin.command: pvecm-agent enrol --check
+      when: not (ansible_check_mode and copied.changed)
+      check_mode: false
       register: enrolment
-      changed_when: false
-      failed_when: enrolment.rc not in [0, 1]
+      changed_when: ansible_check_mode and enrolment.rc != 0
+      failed_when: not ansible_check_mode and enrolment.rc not in [0, 1]
 
     - name: Enrol the host
-      when: enrolment.rc == 1
+      when: not ansible_check_mode and enrolment.rc == 1
       block:
         # The token goes through a file, so that it is in no log and an error can be read.
         - name: Create a private directory for the credentials

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use http::header::{ACCEPT, HeaderValue};
 use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions};
 use kube::core::Request;
 use kube::{Api, Client, Resource};
 use pvecm_crds::decode::{Decode, Decoded};
 use pvecm_crds::yaml::escape_json;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -47,6 +49,12 @@ impl ApiError {
     pub fn is_conflict(&self) -> bool {
         let Self::Refused(error) = self else { return false };
         matches!(error.as_ref(), kube::Error::Api(status) if status.is_conflict())
+    }
+
+    /// Whether RBAC or an admission policy has refused the call.
+    pub fn is_forbidden(&self) -> bool {
+        let Self::Refused(error) = self else { return false };
+        matches!(error.as_ref(), kube::Error::Api(status) if status.is_forbidden())
     }
 
     fn is_not_found(&self) -> bool {
@@ -226,6 +234,30 @@ impl ApiClient {
             PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
         match within(self.api::<K>(namespace).patch(name, &under, &patch)).await {
             Err(error) if !error.is_conflict() && !error.is_not_found() => Err(error),
+            Ok(_) | Err(_) => Ok(()),
+        }
+    }
+
+    /// Replaces the owners of an object that exists. The chart of an earlier version does not allow that,
+    /// which must not stop the rest of a reconcile.
+    pub async fn replace_owners<K: Resource<DynamicType = ()>>(
+        &self,
+        namespace: &str,
+        name: &str,
+        owners: &[OwnerReference],
+    ) -> Result<(), ApiError> {
+        self.to_write()?;
+        let patch = Patch::Merge(json!({"metadata": {"ownerReferences": owners}}));
+        let under =
+            PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
+        let request = Request::new(K::url_path(&(), Some(namespace))).patch(name, &under, &patch);
+        let request = request.map_err(kube::Error::BuildRequest)?;
+        match within(self.client.request::<IgnoredAny>(request)).await {
+            Err(error) if error.is_forbidden() => {
+                tracing::warn!(namespace, name, "cannot set the owner; upgrade the chart");
+                Ok(())
+            }
+            Err(error) if !error.is_not_found() => Err(error),
             Ok(_) | Err(_) => Ok(()),
         }
     }

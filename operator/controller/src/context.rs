@@ -45,6 +45,8 @@ pub struct Context {
     pub confirmations: FirstSeen<ClusterKey>,
     /// When it first saw that a host was deleted. The API server's clock may differ from its own.
     pub deletions: FirstSeen<HostKey>,
+    /// The state of each host for which this process has last set the owner of its account.
+    pub account_owners: Mutex<HashMap<HostKey, String>>,
     /// The cached quorum predictions.
     pub margins: Margins,
     /// The timers of the problems that are not listed yet.
@@ -90,6 +92,7 @@ impl Context {
             outcomes: FirstSeen::default(),
             confirmations: FirstSeen::default(),
             deletions: FirstSeen::default(),
+            account_owners: Mutex::default(),
             margins: Margins::default(),
             onsets: ProblemTimers::default(),
             metrics: Arc::default(),

@@ -1,8 +1,9 @@
-//! Reconciles `PveHost`s: sets the `Connected` condition and the finalizer, and releases the claim
-//! of a deleted PveCluster. A claim is `status.cluster`, which names the cluster that manages the host.
+//! Reconciles `PveHost`s: sets the `Connected` condition, the finalizer and the owner of the account, and
+//! releases the claim of a deleted PveCluster. A claim is `status.cluster`, which names the cluster that manages the host.
 //!
 //! It never changes the agent's fields, and never releases the claim of an existing cluster.
 
+mod account;
 mod finalizer;
 
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::ResourceExt;
 use pvecm_crds::condition::{kind, reason};
-use pvecm_crds::{PveCluster, PveHost};
+use pvecm_crds::{PveCluster, PveHost, PveHostStatus};
 use serde_json::json;
 
 use crate::cache::Notifiers;
@@ -48,8 +49,11 @@ pub async fn pass(key: HostKey, context: Arc<Context>) -> Option<Duration> {
     }
     let Some(host) = context.stores.host(&key) else {
         context.deletions.forget(&key);
+        context.account_owners.lock().remove(&key);
+        context.metrics.set_without_cluster(&key, false);
         return None;
     };
+    context.metrics.set_without_cluster(&key, has_lost_cluster(&key, &host, &context));
     match write(&key, &host, &context).await {
         Ok(again) => {
             context.host_backoff.reset(&key);
@@ -62,6 +66,14 @@ pub async fn pass(key: HostKey, context: Arc<Context>) -> Option<Duration> {
             Some(wait)
         }
     }
+}
+
+/// Whether the host is a member of a cluster whose `PveCluster` was deleted.
+fn has_lost_cluster(key: &HostKey, host: &PveHost, context: &Context) -> bool {
+    let is_unclaimed = |status: &PveHostStatus| status.memory.is_some() && status.cluster.is_none();
+    host.status.as_ref().is_some_and(is_unclaimed)
+        && host.is_in_cluster()
+        && !account::has_left(key, host, context)
 }
 
 async fn write(
@@ -82,6 +94,7 @@ async fn write(
         context.access.apply_status::<PveHost>(target, &status).await?;
     }
     let for_claim = release_claim(key, host, context).await?;
+    account::update(key, host, context).await?;
     let for_finalizer = finalizer::update(key, host, context).await?;
     Ok(for_claim.into_iter().chain(for_finalizer).min())
 }

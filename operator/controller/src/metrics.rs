@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt as _;
 use parking_lot::Mutex;
 use prometheus_client::encoding::text::encode;
@@ -15,9 +16,10 @@ use prometheus_client::registry::Registry;
 use pvecm_core::rollout::Outcome;
 use pvecm_crds::cluster::PveClusterStatus;
 use pvecm_crds::host::{AbsenceKind, PveHost};
+use pvecm_crds::outside_copy::OutsideCopyStatus;
 use pvecm_crds::problem::Problem;
 
-use crate::object_key::ClusterKey;
+use crate::object_key::{ClusterKey, HostKey};
 
 /// A member whose agent reports `KeysShared: False`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -98,6 +100,12 @@ struct HostLabels {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct UnclaimedLabels {
+    namespace: String,
+    host: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ProblemLabels {
     namespace: String,
     name: String,
@@ -149,10 +157,18 @@ struct ClusterMetrics {
     config_version: Option<i64>,
     /// Every node, with the message of its agent if the cluster does not have its SSH keys yet.
     unshared: Vec<(String, Option<String>)>,
-    /// The Unix time at which each host's token expires.
-    token_expiry: Vec<(String, i64)>,
+    of_hosts: HostTimes,
     /// The code, severity, node and link of each problem.
     problems: Vec<[String; 4]>,
+}
+
+/// The Unix times in the reports of a cluster's hosts.
+#[derive(Debug, Default)]
+struct HostTimes {
+    token_expiry: Vec<(String, i64)>,
+    /// When the newest outside copy was written, and when one was last restored in a rehearsal.
+    copy_written: Option<i64>,
+    copy_rehearsed: Option<i64>,
 }
 
 /// All metrics of the operator.
@@ -162,6 +178,7 @@ pub struct Metrics {
     changes: Family<ChangeLabels, Counter>,
     clusters: Mutex<BTreeMap<ClusterKey, ClusterMetrics>>,
     unseen: Mutex<BTreeSet<ClusterKey>>,
+    without_cluster: Family<UnclaimedLabels, Gauge>,
 }
 
 impl Default for Metrics {
@@ -175,7 +192,7 @@ impl Default for Metrics {
         for outcome in Outcome::ALL {
             drop(changes.get_or_create(&ChangeLabels::from(outcome)));
         }
-        Self { passes, changes, clusters: Mutex::default(), unseen: Mutex::default() }
+        Self { passes, changes, clusters: Mutex::default(), unseen: Mutex::default(), without_cluster: Family::default() }
     }
 }
 
@@ -203,20 +220,40 @@ impl Metrics {
     /// Updates a cluster's metrics from its status.
     pub fn cluster(&self, key: &ClusterKey, status: &PveClusterStatus, unshared: &[Unshared]) {
         let mut clusters = self.clusters.lock();
-        let token_expiry = clusters.remove(key).map(|old| old.token_expiry).unwrap_or_default();
-        let metrics = ClusterMetrics { token_expiry, ..ClusterMetrics::of(status, unshared) };
+        let of_hosts = clusters.remove(key).map(|old| old.of_hosts).unwrap_or_default();
+        let metrics = ClusterMetrics { of_hosts, ..ClusterMetrics::of(status, unshared) };
         clusters.insert(key.clone(), metrics);
     }
 
-    /// Records when the tokens of a cluster's hosts expire. A dead host needs no token.
-    pub fn tokens<'a>(&self, key: &ClusterKey, hosts: impl Iterator<Item = &'a PveHost>) {
+    /// Records the times in the reports of a cluster's hosts. A dead host needs no token.
+    pub fn hosts<'a>(&self, key: &ClusterKey, hosts: impl Iterator<Item = &'a PveHost>) {
+        let hosts: Vec<_> = hosts.collect();
         let expiry = |host: &PveHost| {
             let absence = host.spec.absence.as_ref().map(|absence| absence.kind);
             let time = host.status.as_ref()?.token_expiry.as_ref()?;
             (absence != Some(AbsenceKind::Dead)).then(|| (host.name_any(), time.0.as_second()))
         };
+        let reports = || hosts.iter().filter_map(|it| it.status.as_ref()?.health.as_ref());
+        let newest = |time: fn(&OutsideCopyStatus) -> Option<&Time>| {
+            let times = reports().filter_map(|health| time(health.outside_copy.as_ref()?));
+            times.map(|Time(time)| time.as_second()).max()
+        };
         if let Some(cluster) = self.clusters.lock().get_mut(key) {
-            cluster.token_expiry = hosts.filter_map(expiry).collect();
+            cluster.of_hosts = HostTimes {
+                token_expiry: hosts.iter().copied().filter_map(expiry).collect(),
+                copy_written: newest(|copy| copy.written_at.as_ref()),
+                copy_rehearsed: newest(|copy| copy.rehearsed_at.as_ref()),
+            };
+        }
+    }
+
+    /// Records whether a host is a member of a cluster that has lost its `PveCluster`.
+    pub fn set_without_cluster(&self, key: &HostKey, is_without: bool) {
+        let labels = UnclaimedLabels { namespace: key.namespace.clone(), host: key.name.clone() };
+        if is_without {
+            self.without_cluster.get_or_create(&labels).set(1);
+        } else {
+            self.without_cluster.remove(&labels);
         }
     }
 
@@ -240,6 +277,8 @@ impl Metrics {
             let help =
                 "Clusters without a completed reconcile since this process became the leader";
             registry.register("unseen_clusters", help, unseen);
+            let help = "1: the host is a member of a cluster whose PveCluster is missing";
+            registry.register("host_without_cluster", help, self.without_cluster.clone());
             let clusters = self.clusters.lock();
             Gauges::of(&clusters).register(&mut registry);
         }
@@ -287,7 +326,7 @@ impl ClusterMetrics {
             nodes_online: count(status.nodes.iter().filter(|node| node.online).count()),
             link_faults: count(status.links.len()),
             config_version: status.config_version,
-            token_expiry: Vec::new(),
+            of_hosts: HostTimes::default(),
             problems: status.problems.iter().map(problem_labels).collect(),
             unshared: status
                 .nodes
@@ -310,6 +349,8 @@ struct Gauges {
     config_version: Family<ClusterLabels, Gauge>,
     keys_not_shared: Family<UnsharedLabels, Gauge>,
     token_expiry: Family<HostLabels, Gauge>,
+    copy_written: Family<ClusterLabels, Gauge>,
+    copy_rehearsed: Family<ClusterLabels, Gauge>,
     problems: Family<ProblemLabels, Gauge>,
 }
 
@@ -324,11 +365,14 @@ impl Gauges {
             set(&gauges.nodes, figures.nodes);
             set(&gauges.nodes_online, figures.nodes_online);
             set(&gauges.link_faults, figures.link_faults);
-            if let Some(failures) = figures.failures_survived {
-                set(&gauges.failures_survived, failures);
-            }
-            if let Some(version) = figures.config_version {
-                set(&gauges.config_version, version);
+            let optional = [
+                (&gauges.failures_survived, figures.failures_survived),
+                (&gauges.config_version, figures.config_version),
+                (&gauges.copy_written, figures.of_hosts.copy_written),
+                (&gauges.copy_rehearsed, figures.of_hosts.copy_rehearsed),
+            ];
+            for (family, value) in optional {
+                value.into_iter().for_each(|value| set(family, value));
             }
             for (condition, value) in &figures.conditions {
                 let ClusterLabels { namespace, name } = of.clone();
@@ -343,7 +387,7 @@ impl Gauges {
                 let labels = UnsharedLabels { namespace, name, node, message };
                 gauges.keys_not_shared.get_or_create(&labels).set(value);
             }
-            for (host, time) in &figures.token_expiry {
+            for (host, time) in &figures.of_hosts.token_expiry {
                 let ClusterLabels { namespace, name } = of.clone();
                 let labels = HostLabels { namespace, name, host: host.clone() };
                 gauges.token_expiry.get_or_create(&labels).set(*time);
@@ -380,6 +424,10 @@ impl Gauges {
         registry.register("cluster_keys_not_shared", keys, self.keys_not_shared);
         let expiry = "Unix time at which the token of a host's agent expires";
         registry.register("cluster_token_expiry_timestamp_seconds", expiry, self.token_expiry);
+        let written = "Unix time at which the newest outside copy was written";
+        registry.register("cluster_copy_written_timestamp_seconds", written, self.copy_written);
+        let rehearsed = "Unix time at which the outside copy was last restored in a rehearsal";
+        registry.register("cluster_copy_rehearsed_timestamp_seconds", rehearsed, self.copy_rehearsed);
         registry.register(
             "cluster_problems",
             "Problems that the health checks list",
@@ -423,6 +471,12 @@ mod tests {
                 message: "CA\nexpires".to_owned(),
             }],
         );
+        let copy = json!({"storage": "nas", "recipient": "age1",
+            "writtenAt": "1970-01-01T00:01:00Z", "rehearsedAt": "1970-01-01T00:02:00Z"});
+        let host = json!({"metadata": {}, "spec": {}, "status": {"health": {"outsideCopy": copy}}});
+        let host = serde_json::from_value(host).expect("a host");
+        metrics.hosts(&ClusterKey::new("pve", "prod"), [&host].into_iter());
+        metrics.set_without_cluster(&HostKey::new("lab", "n7"), true);
         metrics
     }
 

@@ -6,10 +6,13 @@ use pvecm_core::change::Stage;
 
 use super::revertible::is_reverted_at_once;
 use crate::change::PveChange;
-use crate::cluster::{ChangedSetting, PveCluster};
+use crate::cluster::{ChangedSetting, PveCluster, RESUMED_ANNOTATION};
 use crate::convert::plan::plan_stages;
 use crate::host::{ClusterMemory, PveHost};
 use crate::maintenance::MaintenanceState;
+
+/// The words by which a stored hold shows that it stands for a pause.
+const WAS_PAUSED: &str = "was paused";
 
 /// The hosts' memory, as one `PveCluster` sees it.
 #[derive(Debug, Default)]
@@ -34,7 +37,7 @@ impl Recollection {
             Some(earlier) => hold_after(earlier, cluster),
             None => own.and_then(|own| own.hold.clone()),
         };
-        let hold = hold.filter(|_| !changes.iter().any(|change| ends_hold(change, cluster)));
+        let hold = hold.filter(|hold| !has_ended(hold, cluster, changes));
         let may_update = own.is_some() || have_all_reported(cluster, hosts);
         Self {
             next: may_update.then(|| present_state(cluster, hosts, hold.clone())),
@@ -118,11 +121,11 @@ fn present_state(cluster: &PveCluster, hosts: &[&PveHost], hold: Option<String>)
 fn hold_after(earlier: &ClusterMemory, cluster: &PveCluster) -> Option<String> {
     let ClusterMemory { changed_settings, paused, paused_hosts, maintenance, hold, .. } = earlier;
     let state = if *paused {
-        "the cluster was paused".to_owned()
+        format!("the cluster {WAS_PAUSED}")
     } else if let Some(node) = maintenance {
         format!("{node} was in maintenance")
     } else if let Some(host) = paused_hosts.first() {
-        format!("{host} was paused")
+        format!("{host} {WAS_PAUSED}")
     } else if hold.is_some() {
         return hold.clone();
     } else {
@@ -130,6 +133,17 @@ fn hold_after(earlier: &ClusterMemory, cluster: &PveCluster) -> Option<String> {
         format!("`{}` was still set", dropped.field)
     };
     Some(format!("{state} when its previous spec was deleted or lost"))
+}
+
+/// A pause lasts until `resume`, or until the new spec has a pause of its own.
+fn has_ended(hold: &str, cluster: &PveCluster, changes: &[&PveChange]) -> bool {
+    if cluster.annotations().get(RESUMED_ANNOTATION).is_some_and(|value| value == "true") {
+        true
+    } else if hold.contains(WAS_PAUSED) {
+        cluster.spec.rollout.paused
+    } else {
+        changes.iter().any(|change| ends_hold(change, cluster))
+    }
 }
 
 /// The approval of a repair says nothing about the commits that were held back.

@@ -23,9 +23,10 @@ fn the_play_enrols_once_and_repairs_a_revoked_host() -> Result<()> {
 
     log_in_as(&lab, "pvecm-operator-enroller")?;
     a_newer_file_revokes_an_unused_one(&lab)?;
-    play(&lab)?;
+    play(&lab, "--check")?;
+    play(&lab, "")?;
     let first = NODES.map(|name| agent_state(&lab, name).ok());
-    let second = play(&lab)?;
+    let second = play(&lab, "")?;
     ensure!(
         second.matches("changed=0 ").count() == NODES.len(),
         "the second run has changed a host"
@@ -34,10 +35,12 @@ fn the_play_enrols_once_and_repairs_a_revoked_host() -> Result<()> {
     let secrets = get(&lab, &["secrets"])?["items"].take();
     ensure!(secrets == serde_json::json!([]), "a bootstrap token is valid: {secrets}");
 
-    kubectl(&lab, &["delete", "pvehost", "n2"])?;
+    expect(&lab, "host revoke n2", 0, &["are revoked"])?;
     wait_for(&lab, "n2", "! pvecm-agent enrol --check")?;
-    ensure!(play(&lab)?.matches("changed=0 ").count() == 1, "only n2 needs the enrolment");
-    Ok(())
+    for flags in ["--check", ""] {
+        ensure!(play(&lab, flags)?.matches("changed=0 ").count() == 1, "only n2 needs the enrolment");
+    }
+    expect(&lab, "host enrol n1 --output spare.yaml", 0, &["expires in an hour"]).map(drop)
 }
 
 fn prepare(lab: &Lab) -> Result<()> {
@@ -85,11 +88,11 @@ fn a_newer_file_revokes_an_unused_one(lab: &Lab) -> Result<()> {
 }
 
 /// Runs the guide's command, and returns Ansible's summary.
-fn play(lab: &Lab) -> Result<String> {
+fn play(lab: &Lab, flags: &str) -> Result<String> {
     let line = GUIDE.lines().find(|line| line.starts_with("ansible-playbook "));
     let line = line.context("the guide has no command")?.replace("./pvecm-agent.deb", PACKAGE);
     let output =
-        lab.host("w1")?.sh(&format!("cd /root; LC_ALL=C.UTF-8 {line} </dev/null 2>&1 | cat"))?;
+        lab.host("w1")?.sh(&format!("cd /root; LC_ALL=C.UTF-8 {line} {flags} </dev/null 2>&1 | cat"))?;
     println!("{output}");
     let (_, summary) = output.split_once("PLAY RECAP").context("Ansible has not finished")?;
     ensure!(

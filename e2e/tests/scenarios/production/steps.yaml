@@ -427,6 +427,9 @@
   members: [n1, n2, n3]
   do:
   - {run: host remove mail1, exit: 1, says: [node remove mail1]}
+  - {run: host revoke n9, exit: 1, says: [n9 has no access]}
+  - run: host revoke n4
+  - {on: [n4], until: "! pvecm-agent enrol --check"}
   - run: host remove n4
 
 - name: qdevice-remove

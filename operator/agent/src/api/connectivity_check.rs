@@ -90,7 +90,7 @@ pub enum ConnectivityError {
         why: String,
     },
     /// The PveHost does not exist.
-    #[error("the server does not know the host {0}; enrol this host again")]
+    #[error("the server does not know the host {0}; restore its PveHost, or enrol this host again")]
     NoHost(String),
     /// Any other error.
     #[error("unexpected response from the server at {at}: {why}")]

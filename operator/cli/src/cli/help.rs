@@ -53,6 +53,7 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("Keep your edit of corosync.conf", "manual-edit keep"),
     ("Go back to what the spec says", "manual-edit revert"),
     ("Forget a removed node that is switched off", "host remove pve4"),
+    ("End the access of a host whose token has leaked", "host revoke pve3"),
     ("End the run that has rebooted this node", "maintenance after-boot"),
     ("Stop managing, and remove the agents", "uninstall"),
     ("Try again after you have fixed the cause", "retry prod"),

@@ -9,7 +9,7 @@ use pvecm_crds::PveHost;
 use pvecm_crds::host::AbsenceKind;
 
 use crate::commands::conf::Conf;
-use crate::commands::host::{absence, enrol, list, remove, replace, upgrade};
+use crate::commands::host::{absence, enrol, list, remove, replace, revoke, upgrade};
 use crate::commands::spec::SpecCommand;
 use crate::commands::{ClusterCommand, adopt, check, uninstall, version};
 use crate::connection::{Connection, completion, online};
@@ -78,7 +78,7 @@ enum Host {
     /// Creates the `PveHost` (unless it exists), a `ServiceAccount`, and a `Role` and `RoleBinding`
     /// that allow access to this host's own objects only. Without --ssh, the printed file holds a
     /// token: give it to `pvecm-agent enrol FILE` on the host, or paste there what `--one-line`
-    /// prints. To revoke the access, delete the `PveHost`.
+    /// prints. `host revoke` ends the access.
     #[command(visible_alias = "enroll")]
     Enrol(enrol::Args),
     /// Upgrade the agents over SSH, one at a time.
@@ -113,6 +113,8 @@ enum Host {
     Back(HostArg),
     /// Forget a host that is in no cluster, and revoke its access. Its machine is not changed.
     Remove(HostArg),
+    /// End all tokens of a host at once. Its node stays in the cluster, and changes wait for it.
+    Revoke(HostArg),
 }
 
 /// The argument that names a host.
@@ -169,6 +171,7 @@ impl Host {
                 replace::run(&host.name, because, timeout.unsigned_abs(), connection).await
             }
             Self::Remove(host) => remove::run(&host.name, connection).await,
+            Self::Revoke(host) => revoke::run(&host.name, connection).await,
             Self::Back(host) => absence::run(&host.name, None, connection).await,
         }
     }

@@ -21,6 +21,7 @@ mod merge_check;
 mod notify;
 mod pause;
 pub mod plan;
+mod plan_sync;
 mod recover;
 pub mod repair;
 mod report;

@@ -4,12 +4,13 @@ use anyhow::Context as _;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, Client, Resource as _, ResourceExt as _};
 use pvecm_crds::PveCluster;
+use pvecm_crds::cluster::RESUMED_ANNOTATION;
 use serde_json::{Value, json};
 
 use super::cluster_arg::ClusterArg;
 use super::host_spec;
 use crate::connection::Connection;
-use crate::connection::field_owner::{FIELD_MANAGER, owner};
+use crate::connection::field_owner::{FIELD_MANAGER, own_patch, owner};
 use crate::dialogue::editor::Editor;
 use crate::exit::{Verdict, refuse};
 use crate::output::say;
@@ -32,12 +33,26 @@ pub struct Args {
 pub async fn run(args: &Args, paused: bool, connection: &Connection) -> anyhow::Result<Verdict> {
     let editor = Editor::open(connection, args.cluster.name()).await?;
     let Some(node) = &args.node else {
+        if !paused {
+            end_inherited_hold(&editor).await?;
+        }
         return set(&editor.client, &editor.namespace, &editor.name, paused).await;
     };
     let host = live::host_name(&editor.client, &editor.namespace, node).await?;
     host_spec::set(&editor, &host, |host| host.spec.paused = paused).await?;
     let state = if paused { "paused: its agent changes nothing" } else { "no longer paused" };
     say(format!("{node} is {state}")).map(|()| Verdict::Fine)
+}
+
+/// Ends a pause that the hosts remember of an earlier `PveCluster`.
+async fn end_inherited_hold(editor: &Editor) -> anyhow::Result<()> {
+    if editor.snapshot().await?.state()?.inherited_hold.is_none() {
+        return Ok(());
+    }
+    let api: Api<PveCluster> = Api::namespaced(editor.client.clone(), &editor.namespace);
+    let patch = Patch::Merge(json!({"metadata": {"annotations": {RESUMED_ANNOTATION: "true"}}}));
+    let patched = api.patch_metadata(&editor.name, &own_patch(), &patch).await;
+    patched.map(drop).with_context(|| format!("cannot resume {}", editor.name))
 }
 
 async fn set(

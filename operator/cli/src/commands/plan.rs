@@ -1,5 +1,8 @@
 //! `kubectl pvecm plan`: the changes that a spec leads to, for a live cluster or from files.
 
+use anyhow::ensure;
+
+use super::plan_sync;
 use crate::commands::cluster_arg::ClusterArg;
 use crate::connection::{Connection, online};
 use crate::dialogue::preview::Target;
@@ -20,6 +23,8 @@ pub struct Args {
     #[command(flatten)]
     cluster: ClusterArg,
     /// Plan the spec in this file: against the live hosts if CLUSTER is given, otherwise offline.
+    ///
+    /// For a directory of a Git repository, say what its sync would do, with all that it drops.
     #[arg(short, long, value_name = "SPEC")]
     file: Option<Input>,
     /// Offline: the current corosync.conf. Without it, a new cluster is planned.
@@ -45,6 +50,17 @@ pub struct Args {
 /// Prints the plan. The exit code is 1 if the plan is blocked.
 pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
     crate::output::terms::set_verbose(args.verbose);
+    let path = args.file.as_ref().and_then(Input::path);
+    if let Some(directory) = path.filter(|path| path.is_dir()) {
+        ensure!(
+            args.conf.is_none() && args.hosts.is_none(),
+            "a directory is planned against the live hosts; leave out --conf and --hosts"
+        );
+        let manifests = Manifests::read_directory(directory)?;
+        let sync = online(plan_sync::predict(&manifests, connection))?;
+        print(args.output, &sync, || sync.text(args.diff))?;
+        return Ok(Verdict::when(!sync.stopped));
+    }
     let answer = match (args.cluster.name(), &args.file) {
         (name, None) => of_cluster(&online(async {
             let (client, namespace) = connection.connect().await?;

@@ -13,8 +13,7 @@ use super::flags::HostFields;
 use super::rehearsal;
 use crate::connection::Connection;
 use crate::connection::field_owner::FIELD_MANAGER;
-use crate::exit::failure;
-use crate::input::Object;
+use crate::input::{Object, Validator};
 use crate::output::render::diff::unified;
 use crate::output::render::plan_output::PlanOutput;
 use crate::source::copy_reports::CopyReports;
@@ -129,7 +128,7 @@ impl<'a> Target<'a> {
             );
         }
         let edited = self.edited(live.as_ref());
-        let unchecked = self.dry_run(&edited, live.is_some()).await?;
+        self.dry_run(&edited, live.as_ref()).await?;
         let mut snapshot = live::snapshot_of(&self.client, &self.namespace, edited.clone()).await?;
         if let Some(assumed) = assumed {
             assume(&mut snapshot, assumed);
@@ -141,7 +140,6 @@ impl<'a> Target<'a> {
                 || Some(change.spec.plan.generation) == edited.metadata.generation
         });
         let mut answer = plan::of_cluster(&snapshot)?;
-        answer.not_known.extend(unchecked);
         if let Some(live) = &live {
             describe_edit(&mut answer, &live.spec, &edited.spec)?;
         }
@@ -187,9 +185,9 @@ impl<'a> Target<'a> {
     }
 
     /// Lets the API server check the rules that need the stored object, such as an immutable name.
-    /// A user who may only read gets the plan anyway, with the returned remark.
-    async fn dry_run(&self, edited: &PveCluster, exists: bool) -> anyhow::Result<Option<String>> {
-        let result = if exists {
+    /// For a user who may only read, this program evaluates them.
+    async fn dry_run(&self, edited: &PveCluster, live: Option<&PveCluster>) -> anyhow::Result<()> {
+        let result = if live.is_some() {
             let replace = json!([{"op": "replace", "path": "/spec", "value": edited.spec}]);
             let patch = Patch::<Value>::Json(serde_json::from_value(replace)?);
             self.api().patch(self.name(), &PatchParams::default().dry_run(), &patch).await
@@ -197,11 +195,10 @@ impl<'a> Target<'a> {
             self.api().create(&PostParams { dry_run: true, field_manager: None }, edited).await
         };
         match result {
-            Ok(_) => Ok(None),
-            Err(kube::Error::Api(status)) if status.is_forbidden() => {
-                let cause = failure::describe(&kube::Error::Api(status).into());
-                Ok(Some(format!("whether the API server accepts this spec: {cause}")))
-            }
+            Ok(_) => Ok(()),
+            Err(kube::Error::Api(status)) if status.is_forbidden() => live
+                .map_or(Ok(()), |live| Validator::check_update(live, edited))
+                .context("the API server would refuse this spec"),
             Err(error) => Err(error).context("the dry run of this spec failed"),
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail, ensure};
@@ -13,7 +14,7 @@ use serde_json::Value;
 
 use super::schema::{Violation, shortened, suggestion};
 use super::validate::{Validated, Validator};
-use super::{Input, yaml};
+use super::{Input, directory, yaml};
 use crate::output;
 
 /// The most messages of one kind that are shown about one object or file.
@@ -100,7 +101,12 @@ impl Document {
 
 /// Reads all objects of a file. A list is replaced by its items.
 pub fn documents(input: &Input) -> Result<Vec<Document>> {
-    let parsed = yaml::parse(&input.to_string(), &input.unicode()?)?;
+    documents_in(input, &input.unicode()?)
+}
+
+/// `input` only names the text.
+fn documents_in(input: &Input, text: &str) -> Result<Vec<Document>> {
+    let parsed = yaml::parse(&input.to_string(), text)?;
     for (line, key) in parsed.overridden.iter().take(MAX_MESSAGES) {
         let key = shortened(key);
         output::note(format!(
@@ -217,12 +223,17 @@ enum Purpose {
 impl Manifests {
     /// Reads objects that are meant to be applied. If any is invalid, the error is an [`Invalid`].
     pub fn read(input: &Input) -> Result<Self> {
-        Self::load(input, Purpose::Apply)
+        Self::load(input, documents(input)?, Purpose::Apply)
+    }
+
+    /// Like [`Self::read`], for what Flux or Argo CD would apply from a directory.
+    pub fn read_directory(path: &Path) -> Result<Self> {
+        Self::load(&path.into(), directory::files(path)?.iter().map(|(input, text)| documents_in(input, text)).collect::<Result<Vec<_>>>()?.concat(), Purpose::Apply)
     }
 
     /// Reads the output of `kubectl get pvehosts -o yaml`.
     pub fn read_hosts(input: &Input) -> Result<Vec<PveHost>> {
-        let file = Self::load(input, Purpose::Report)?;
+        let file = Self::load(input, documents(input)?, Purpose::Report)?;
         let is_empty = file.clusters.is_empty() && file.others.is_empty();
         ensure!(
             !file.hosts.is_empty() || is_empty,
@@ -265,12 +276,12 @@ impl Manifests {
         }
     }
 
-    fn load(input: &Input, purpose: Purpose) -> Result<Self> {
+    fn load(input: &Input, documents: Vec<Document>, purpose: Purpose) -> Result<Self> {
         let mut invalid = Invalid::default();
         let mut clusters = Vec::new();
         let mut hosts = Vec::new();
         let mut others = Vec::new();
-        for document in documents(input)? {
+        for document in documents {
             if let Some(violation) = document.wrong_type() {
                 invalid.add(&document, &[violation]);
                 invalid.is_malformed = true;

@@ -4,6 +4,7 @@
 //! `-` as standard input. [`manifest`] reads Kubernetes objects as kubectl does, and validates them
 //! as the API server does.
 
+mod directory;
 pub mod duration;
 pub mod encoding;
 pub mod manifest;

@@ -5,8 +5,10 @@
 
 use std::cell::OnceCell;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, bail};
 use kube::core::cel::{self, CompiledSchema};
+use kube::{Resource, ResourceExt as _};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::schema::{Checker, Violation};
@@ -65,16 +67,26 @@ impl Validator {
         let object = cel::apply_defaults(&self.schema, &object);
         // The rules assume that types and bounds hold, and only the bounds limit their cost.
         if violations.is_empty() {
-            violations = self.broken_rules(&object);
+            violations = self.broken_rules(&object, None);
         }
         Validated { object, violations, in_status }
     }
 
-    fn broken_rules(&self, object: &Value) -> Vec<Violation> {
+    /// Checks the rules that compare an object with the stored one, such as an immutable name.
+    pub fn check_update<K: Resource<DynamicType = ()> + Serialize>(old: &K, new: &K) -> Result<()> {
+        let kind = K::kind(&());
+        let violations = Self::new(&kind)?.broken_rules(&json!(new), Some(&json!(old)));
+        match violations.first() {
+            Some(violation) => bail!("{kind} {}: {violation}", new.name_any()),
+            None => Ok(()),
+        }
+    }
+
+    fn broken_rules(&self, object: &Value, old: Option<&Value>) -> Vec<Violation> {
         let rules = self.rules.get_or_init(|| cel::compile_schema(&self.schema));
         let applied =
             json!({"metadata": {"name": object["metadata"]["name"]}, "spec": object["spec"]});
-        let errors = cel::validate_compiled(rules, &applied, None).err().into_iter().flatten();
+        let errors = cel::validate_compiled(rules, &applied, old).err().into_iter().flatten();
         let mut violations: Vec<_> =
             errors.map(|error| Violation::new(error.field_path, error.message)).collect();
         // kube visits the fields in random order.

@@ -325,11 +325,12 @@ impl Enroller<'_> {
         let restart = self.inventory.before_restart(name.as_str()).await?;
         let Self { settings, witness, .. } = *self;
         let request = Request { host: name.clone(), witness, renew, settings: settings.clone() };
-        let Enrolment { bootstrap, expiry } = enrol(&self.inventory.client, &request).await?;
+        let Enrolment { bootstrap, expiry, is_spare } = enrol(&self.inventory.client, &request).await?;
         let file = pvecm_crds::yaml::write(&bootstrap).map_err(anyhow::Error::new)?;
         host.session.enrol(&file, host.former_server.is_some()).await?;
-        for warning in lifetime_warning(name, expiry, Timestamp::now()) {
-            remark(name, warning);
+        if !is_spare {
+            let warnings = lifetime_warning(name, expiry, Timestamp::now());
+            warnings.into_iter().for_each(|warning| remark(name, warning));
         }
         self.inventory.wait_for_agent(name.as_str(), restart).await
     }

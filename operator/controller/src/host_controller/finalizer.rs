@@ -4,17 +4,18 @@ use std::time::Duration;
 
 use kube::ResourceExt as _;
 use pvecm_core::ids::HostName;
+use pvecm_crds::convert::dissolves;
 use pvecm_crds::host::HostCluster;
 use pvecm_crds::{HOST_FINALIZER, PveHost};
 
 use crate::client::ApiError;
 use crate::cluster_controller::read::{ReadError, ReadFrom, Reader, read};
 use crate::context::Context;
+use crate::heartbeat::Liveness;
 use crate::object_key::{ClusterKey, HostKey};
 
 /// How long a deleted host waits for the edit that takes its node out of the spec. Argo CD prunes
-/// before it applies. The API server caches a token for ten more seconds, and the sum has to stay
-/// below the minute within which a deletion revokes the host's access.
+/// before it applies. After a revert, a sync can create the object again only once it is gone.
 const EDIT_ARRIVES_WITHIN: Duration = Duration::from_secs(30);
 
 /// How often a deleted host is checked. An edit of its cluster is no event of the host.
@@ -62,11 +63,15 @@ async fn is_needed(
     let key = &ClusterKey::new(&host.namespace, &claim.name);
     let reader = Reader { key, source, context };
     let Some(cluster) = reader.cluster(&key.name).await? else { return Ok(false) };
-    // A deleted cluster waits for nothing, because its namespace may be going with it.
-    if cluster.metadata.uid.as_ref() != Some(&claim.uid)
-        || cluster.metadata.deletion_timestamp.is_some()
-    {
+    if cluster.metadata.uid.as_ref() != Some(&claim.uid) {
         return Ok(false);
+    }
+    // The deletion of a namespace ends all heartbeats, and so waits for no dissolution.
+    if cluster.metadata.deletion_timestamp.is_some() {
+        let is_heard = |name: String| {
+            context.beats.heard(&HostKey::new(&host.namespace, &name)) != Liveness::Silent
+        };
+        return Ok(dissolves(&cluster) && context.stores.claimed(key).into_iter().any(is_heard));
     }
     let is_in_spec = cluster.spec.nodes.iter().any(|node| node.host() == host.name);
     if is_in_spec && age < EDIT_ARRIVES_WITHIN {
@@ -75,7 +80,7 @@ async fn is_needed(
     match read(key, source, context).await {
         Ok(seen) => Ok(host.name.parse().is_ok_and(|it: HostName| seen.state.is_removing(&it))),
         Err(ReadError::Access(error)) => Err(error),
-        // A broken object must neither delay a revocation nor end a removal.
+        // A broken object must neither delay a deletion nor end a removal.
         Err(ReadError::Unreadable(_) | ReadError::Invalid(_)) => Ok(!is_in_spec),
     }
 }

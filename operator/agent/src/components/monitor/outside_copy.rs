@@ -128,6 +128,10 @@ fn follow_spec(env: &Env) -> Option<Settings> {
     // The spec replaces settings that cannot be used. Without one, the inspection reports them.
     let stored = settings(&env.host).ok().flatten();
     let specified = env.api.cluster().and_then(|claim| claim.outside_copy.clone());
+    // A host is claimed before its join, and does not have the cluster's storages until then.
+    if specified.is_some() && env.state.pmxcfs_conf.is_none() {
+        return stored;
+    }
     // The next call repeats a write that has failed.
     if let Some(copy) = specified {
         let specified = Settings { copy, is_from_spec: true };

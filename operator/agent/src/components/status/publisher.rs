@@ -30,6 +30,8 @@ use crate::host::observe::may_have_authkey;
 /// The delay after an update from either side, before the agent checks that the API server still
 /// has the status that it published. Only the agent's own updates postpone a check that is pending.
 const VERIFY_AFTER: Duration = Duration::from_secs(15);
+/// The same for a PveHost without any report, such as one that a revert in Git has created again.
+const VERIFY_NEW_AFTER: Duration = Duration::from_secs(1);
 
 /// Everything that the status is built from.
 pub(crate) struct Sources<'a> {
@@ -199,7 +201,9 @@ impl StatusPublisher {
     /// Publishes the status again if the API server has lost it, after a restore from a backup or a
     /// recreated object. Otherwise it could stay stale until something changes on this host.
     fn republish_if_lost(&mut self, host: &PveHost, out: &watch::Sender<Option<PveHostStatus>>) {
-        if self.unverified_since.is_none_or(|since| since.elapsed() < VERIFY_AFTER) {
+        let is_new = host.status.as_ref().is_none_or(|status| status.hostname.is_none());
+        let wait = if is_new { VERIFY_NEW_AFTER } else { VERIFY_AFTER };
+        if self.unverified_since.is_none_or(|since| since.elapsed() < wait) {
             return;
         }
         let published = own_part(out.borrow().as_ref());

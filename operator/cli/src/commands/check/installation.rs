@@ -7,7 +7,7 @@ use k8s_openapi::api::admissionregistration::v1::{
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use k8s_openapi::apimachinery::pkg::version::Info;
-use kube::api::ListParams;
+use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
 use kube::{Api, Client, ResourceExt as _};
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ use crate::output::terms;
 
 const OLDEST_KUBERNETES: (u32, u32) = (1, 33);
 /// The chart's admission policies, without the release name in front.
-const POLICIES: [&str; 4] = ["agents", "approval", "finalizer", "rollout"];
+const POLICIES: [&str; 5] = ["accounts", "agents", "approval", "finalizer", "rollout"];
 const REINSTALL: &str = "run `helm upgrade --install` with this version's chart, or on a \
                          standalone server install this version's package again";
 
@@ -103,6 +103,20 @@ fn enforcement(enforced: &[String]) -> Finding {
         return Finding::ok(format!("enforced: {}", POLICIES.join(", ")));
     }
     Finding::failed(format!("not enforced: {}", missing.join(", ")), REINSTALL)
+}
+
+/// `None` for a Kubernetes without the Prometheus operator. The chart looks for that only while it is installed.
+pub async fn alerts(client: &Client) -> Option<Finding> {
+    let kind = GroupVersionKind::gvk("monitoring.coreos.com", "v1", "PrometheusRule");
+    let api = Api::<DynamicObject>::all_with(client.clone(), &ApiResource::from_gvk(&kind));
+    let rules = api.list_metadata(&ListParams::default().labels(OPERATOR_LABEL)).await.ok()?;
+    Some(if rules.items.is_empty() {
+        let fix = "set the chart's values `monitoring.rules.enabled` and \
+                   `monitoring.serviceMonitor.enabled` to true";
+        Finding::warning("the Prometheus operator is installed, but these alerts are not", fix)
+    } else {
+        Finding::ok("installed")
+    })
 }
 
 pub fn operator(leaders: &[Lease]) -> Finding {

@@ -48,6 +48,7 @@ enum Subject {
     Crds,
     Policies,
     Operator,
+    Alerts,
     Versions,
     Hosts,
     Tokens,
@@ -117,6 +118,9 @@ impl Report {
         let now = leaders.as_ref().map_or_else(|_| Timestamp::now(), |(_, now)| *now);
         let lacks_operator = leaders.as_ref().is_ok_and(|(leaders, _)| leaders.is_empty());
         self.add(Subject::Operator, leaders.map(|(leaders, _)| installation::operator(&leaders)));
+        if let Some(finding) = installation::alerts(client).await {
+            self.add(Subject::Alerts, Ok(finding));
+        }
         let api = Api::<Decoded<PveHost>>::namespaced(client.clone(), namespace);
         let all = match live::list(&api, &ListParams::default()).await {
             Ok(all) => all,
@@ -230,6 +234,7 @@ impl Subject {
             Self::Crds => terms::choose("CRDs", "Schema"),
             Self::Policies => "Policies",
             Self::Operator => terms::choose("Operator", "Service"),
+            Self::Alerts => "Alerts",
             Self::Versions => "Versions",
             Self::Hosts => "Hosts",
             Self::Tokens => "Tokens",

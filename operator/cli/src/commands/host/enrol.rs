@@ -79,11 +79,17 @@ async fn print_file(name: &str, args: &Args, connection: &Connection) -> anyhow:
     let host = name.parse().context("no host can be enrolled under this name")?;
     let request = Request { host, witness: args.witness, renew: args.renew, settings };
     let (client, _) = connection.connect().await?;
-    let Enrolment { bootstrap, expiry } = enrol(&client, &request).await?;
+    let Enrolment { bootstrap, expiry, is_spare } = enrol(&client, &request).await?;
     let is_line = args.one_line || (args.renew && args.output.is_none());
     let form = if is_line { Form::Line } else { Form::File };
     hand_over(&bootstrap, form, args.output.as_deref())?;
-    expiry_notes(&request.host, expiry, Timestamp::now()).into_iter().for_each(note);
+    if is_spare {
+        note(format!(
+            "{name} is connected, so this token expires in an hour. To replace the present one, pass --renew."
+        ));
+    } else {
+        expiry_notes(&request.host, expiry, Timestamp::now()).into_iter().for_each(note);
+    }
     Ok(())
 }
 

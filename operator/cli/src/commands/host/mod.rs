@@ -5,4 +5,5 @@ pub mod enrol;
 pub mod list;
 pub mod remove;
 pub mod replace;
+pub mod revoke;
 pub mod upgrade;

@@ -12,6 +12,7 @@ use crate::connection::Connection;
 use crate::dialogue::wait;
 use crate::exit::{Verdict, refuse};
 use crate::output;
+use crate::provision::enrolment::revoke;
 use crate::source::live;
 
 const DELETED_WITHIN: Duration = Duration::from_secs(60);
@@ -57,11 +58,12 @@ pub async fn delete_objects(
     Ok(())
 }
 
-/// Deletes a `PveHost` at once. The operator, which would remove its finalizer, may be gone already.
+/// Deletes a `PveHost` and its account at once. The operator, which would remove its finalizer, may be gone already.
 async fn delete_host(client: &Client, namespace: &str, name: &str) -> anyhow::Result<()> {
     let api: Api<PveHost> = Api::namespaced(client.clone(), namespace);
     let deleted = api.delete(name, &DeleteParams::default()).await;
     let deleted = deleted.with_context(|| format!("cannot remove the host {name}"))?;
+    revoke(client, namespace, &name.parse()?).await?;
     let Some(host) = deleted.left() else { return Ok(()) };
     let mut finalizers = host.finalizers().to_vec();
     finalizers.retain(|finalizer| finalizer != HOST_FINALIZER);
@@ -116,7 +118,8 @@ mod tests {
         );
         assert_eq!(remove(&client, "pve", "backup").await.unwrap(), Verdict::Fine);
         let deleted = &server.lock().unwrap().deleted;
-        assert!(matches!(&deleted[..], [path] if path.ends_with("/pvehosts/n4")), "{deleted:?}");
+        assert!(deleted[0].ends_with("/pvehosts/n4"), "{deleted:?}");
+        assert!(deleted[1].ends_with("/serviceaccounts/pvecm-host-n4"), "{deleted:?}");
     }
 
     #[tokio::test]

@@ -201,15 +201,11 @@ impl Missing {
 fn candidates(snapshot: &ClusterSnapshot, all: Vec<PveHost>, named: Option<&str>) -> Vec<PveHost> {
     let observed = snapshot.observed();
     let nodes = snapshot.cluster.reported().map_or(&[][..], |status| &status.nodes);
-    let has_cluster = |host: &PveHost| {
-        let files = host.status.as_ref().and_then(|status| status.files.as_ref());
-        files.is_some_and(|it| it.disk.is_some() || it.pmxcfs.is_some())
-    };
     // The heartbeat of a node that has just failed has not expired yet.
     let runs = |host: &PveHost| {
         let is_absent =
             [Code::NodeOffline, Code::NodeNotConnected].map(|it| has_problem(snapshot, it, host));
-        is_connected(host) && has_cluster(host) && is_absent == [false; 2]
+        is_connected(host) && host.has_corosync_conf() && is_absent == [false; 2]
     };
     if !snapshot.hosts.values().any(runs) {
         return Vec::new();

@@ -1,6 +1,6 @@
 //! Enrolment: creates one `ServiceAccount` per host, with access to that host's objects only.
 //!
-//! The `PveHost` owns all these objects, so deleting it revokes every token. A renewal, or the
+//! The `PveHost` owns the account only while the host is in no cluster (ADR 35). A renewal, or the
 //! replacement of a dead host, recreates the `ServiceAccount` and so revokes all earlier tokens.
 
 mod authority;
@@ -33,9 +33,12 @@ use serde_json::{Value, json};
 
 pub use self::settings::{Settings, SettingsArgs};
 use crate::connection::field_owner::FIELD_MANAGER;
+use crate::source::live::is_connected;
 
 /// The requested token lifetime. The API server may grant less.
 const TOKEN_SECONDS: i64 = 90 * 24 * 3600;
+/// The same for a host whose agent is connected. It has a token, so the new one may never be used.
+const SPARE_TOKEN_SECONDS: i64 = 3600;
 
 /// The host to enrol, and the settings of its agent.
 #[derive(Debug)]
@@ -57,6 +60,8 @@ pub struct Enrolment {
     pub bootstrap: Bootstrap,
     /// When its token expires. The API server may grant less time than was requested.
     pub expiry: Timestamp,
+    /// The host has a token that stays valid, so this one ends soon.
+    pub is_spare: bool,
 }
 
 /// The output format of the bootstrap file.
@@ -78,15 +83,18 @@ pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Enrolme
     // The agent may not set the owner of its Lease. Without an owner it would outlive the host.
     let lease = json!({"metadata": {"ownerReferences": owner}});
     apply::<Lease>(client, namespace, request.host.as_str(), lease).await?;
-    apply::<ServiceAccount>(client, namespace, &account, account_object(&owner)).await?;
-    let role = role_object(&owner, &request.host, &request.settings);
+    let account_owner = if host.is_in_cluster() { json!([]) } else { owner.clone() };
+    apply::<ServiceAccount>(client, namespace, &account, account_object(&account_owner)).await?;
+    let role = role_object(&account_owner, &request.host, &request.settings);
     apply::<Role>(client, namespace, &account, role).await?;
-    apply::<RoleBinding>(client, namespace, &account, binding_object(&owner, request, &account))
-        .await?;
+    let binding = binding_object(&account_owner, request, &account);
+    apply::<RoleBinding>(client, namespace, &account, binding).await?;
     // The token is bound to this empty Secret. The agent deletes it when it has its own token.
     let secret = json!({"metadata": {"ownerReferences": owner}});
     let secret = apply::<Secret>(client, namespace, &account, secret).await?;
-    let granted = token(client, namespace, &account, &secret).await?;
+    let is_spare = is_connected(&host) && !request.renew;
+    let seconds = if is_spare { SPARE_TOKEN_SECONDS } else { TOKEN_SECONDS };
+    let granted = token(client, namespace, &account, &secret, seconds).await?;
     let bootstrap = Bootstrap {
         server: request.settings.server.clone(),
         tls_server_name: request.settings.tls_server_name.clone(),
@@ -98,7 +106,7 @@ pub async fn enrol(client: &Client, request: &Request) -> anyhow::Result<Enrolme
         expiration_seconds: TOKEN_SECONDS,
         arm_after_seconds: request.settings.arm_after_secs,
     };
-    Ok(Enrolment { bootstrap, expiry: granted.expiration_timestamp.0 })
+    Ok(Enrolment { bootstrap, expiry: granted.expiration_timestamp.0, is_spare })
 }
 
 /// A token is bound to the UID of its account, and that of a bootstrap file also to the Secret's.
@@ -116,6 +124,19 @@ async fn revoke_earlier_tokens(
     }
     // This ends the token of an earlier file that was never used.
     delete::<Secret>(client, namespace, &account).await
+}
+
+/// Ends all tokens of a host. Its other objects grant nothing without the account, so a user who may not
+/// delete them leaves them.
+pub async fn revoke(client: &Client, namespace: &str, host: &HostName) -> anyhow::Result<()> {
+    let account = account_name(host);
+    delete::<ServiceAccount>(client, namespace, &account).await?;
+    let _grant_nothing = futures::join!(
+        delete::<RoleBinding>(client, namespace, &account),
+        delete::<Role>(client, namespace, &account),
+        delete::<Lease>(client, namespace, host.as_str()),
+    );
+    Ok(())
 }
 
 /// Tries the host's Role without storing it. Kubernetes lets a user grant only what that user has, which
@@ -326,10 +347,11 @@ async fn token(
     namespace: &str,
     account: &str,
     secret: &Secret,
+    seconds: i64,
 ) -> anyhow::Result<TokenRequestStatus> {
     let api: Api<ServiceAccount> = Api::namespaced(client.clone(), namespace);
     let mut request = TokenRequest::default();
-    request.spec.expiration_seconds = Some(TOKEN_SECONDS);
+    request.spec.expiration_seconds = Some(seconds);
     request.spec.bound_object_ref = Some(BoundObjectReference {
         api_version: Some("v1".to_owned()),
         kind: Some("Secret".to_owned()),

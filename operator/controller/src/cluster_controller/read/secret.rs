@@ -89,7 +89,7 @@ pub async fn read(
         Ok(Some(secret)) => validate(secret.data.unwrap_or_default())
             .map_err(|cause| Unusable::Invalid { name, cause }),
         Ok(None) => Err(Unusable::Missing { name, namespace }),
-        Err(ApiError::Refused(error)) if is_forbidden(&error) => {
+        Err(error) if error.is_forbidden() => {
             Err(Unusable::Forbidden { name, namespace })
         }
         Err(error) => return Err(error),
@@ -100,10 +100,6 @@ pub async fn read(
         }
         Err(why) => Found { view: SecretView::Unusable(why.to_string()), bundle: None },
     }))
-}
-
-fn is_forbidden(error: &kube::Error) -> bool {
-    matches!(error, kube::Error::Api(status) if status.is_forbidden())
 }
 
 fn validate(

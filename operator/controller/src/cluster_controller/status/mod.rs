@@ -74,7 +74,7 @@ pub async fn update(
     let status = status(cluster, seen, decision, context);
     context.metrics.cluster(&seen.key, &status, &ssh_keys::unshared(&cluster.spec, seen));
     let witnesses = seen.witnesses.values().map(|witness| &*witness.host);
-    context.metrics.tokens(&seen.key, seen.hosts.values().map(AsRef::as_ref).chain(witnesses));
+    context.metrics.hosts(&seen.key, seen.hosts.values().map(AsRef::as_ref).chain(witnesses));
     // The cached object may be newer than the one that this reconcile observed.
     let stored = context.stores.cluster(&seen.key);
     let stored = stored.filter(|stored| stored.uid() == cluster.uid());

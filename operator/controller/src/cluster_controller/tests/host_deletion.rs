@@ -122,8 +122,10 @@ async fn next_steps(context: &Context) -> Vec<String> {
 #[tokio::test(start_paused = true)]
 async fn only_a_managed_host_has_the_finalizer_and_other_finalizers_stay() {
     let server = managed().await;
+    let context = operator(&server, false);
+    host_controller::pass(n3(), context.clone()).await;
     server.lock().unwrap().writes.clear();
-    assert!(is_kept(&server, 0).await);
+    assert!(is_kept_by(&server, context, 0).await);
     assert_eq!(server.lock().unwrap().writes, Vec::<String>::new());
     edit(&server, N3, |host| {
         host["metadata"]["finalizers"] = json!([FOREIGN, HOST_FINALIZER]);
@@ -264,4 +266,68 @@ async fn that_problem_ends_with_a_new_authkey_or_with_proof_that_the_old_one_is_
         cure(&server);
         assert_eq!(next_steps(&operator(&server, false)).await, [""; 0]);
     }
+}
+
+/// Reconciles n3, and returns whether its `PveHost` owns its account.
+async fn owns_account(server: &Shared, context: Arc<Context>) -> bool {
+    host_controller::pass(n3(), context).await;
+    let objects = &server.lock().unwrap().objects;
+    let own = objects.iter().filter(|(path, _)| path.ends_with("/pvecm-host-n3"));
+    let owners: Vec<_> = own.map(|(_, it)| &it["metadata"]["ownerReferences"]).collect();
+    assert_eq!(owners, [owners[0]; 3]);
+    owners[0][0]["name"] == "n3"
+}
+
+async fn remembering() -> Shared {
+    let server = managed().await;
+    edit(&server, N3, |host| {
+        host["metadata"]["uid"] = json!("u-n3");
+        host["status"]["memory"] = json!({"clusterName": "prod", "uid": "u-1", "revision": 1});
+    });
+    server
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_account_of_a_member_outlives_its_pvehost_and_its_pvecluster() {
+    let server = remembering().await;
+    assert!(!owns_account(&server, operator(&server, false)).await);
+    server.lock().unwrap().objects.remove(&format!("{GROUP}/{PROD}"));
+    edit(&server, N3, |host| host["status"]["cluster"] = Value::Null);
+    let context = operator(&server, false);
+    assert!(!owns_account(&server, context.clone()).await);
+    let series = r#"host_without_cluster{namespace="pve",host="n3"} 1"#;
+    assert!(context.metrics.render(true).unwrap().contains(series));
+    edit(&server, N3, |host| host["status"] = json!({}));
+    assert!(!owns_account(&server, operator(&server, false)).await, "it was created again");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_account_ends_with_the_pvehost_of_a_node_that_has_left() {
+    let ends: [fn(&mut Value); 2] = [
+        |host| host["spec"]["absence"] = json!({"kind": "Dead", "because": "burnt"}),
+        |host| (host["status"]["cluster"], host["status"]["files"]) = (Value::Null, json!({})),
+    ];
+    for end in ends {
+        let server = remembering().await;
+        edit(&server, N3, end);
+        assert!(owns_account(&server, operator(&server, false)).await);
+    }
+    let server = remembering().await;
+    list_nodes(&server, 2);
+    edit(&server, PROD, |it| it["status"]["nodes"] = json!([{"name": "n1", "nodeId": 1, "online": true}]));
+    assert!(!owns_account(&server, operator(&server, false)).await, "its removal still runs");
+    assert!(owns_account(&server, without_n3(&server)).await, "it was removed while it was off");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_that_is_dissolved_keeps_its_hosts_while_one_is_connected() {
+    let server = managed().await;
+    edit(&server, PROD, |cluster| cluster["spec"]["deletionPolicy"] = json!("Dissolve"));
+    mark_deleted(&server, PROD);
+    mark_deleted(&server, N3);
+    assert!(is_kept(&server, 0).await);
+    settle(&server, without_n3(&server)).await;
+    let context = without_n3(&server);
+    ["n1", "n2"].iter().for_each(|name| context.beats.forget(&HostKey::new("pve", name)));
+    assert!(!is_kept_by(&server, context, 0).await);
 }

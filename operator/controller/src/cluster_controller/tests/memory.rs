@@ -89,3 +89,21 @@ async fn a_pause_reaches_the_hosts_although_it_stops_all_other_writes() {
     assert!(after["paused"] == true && after["revision"].as_i64() > before["revision"].as_i64());
     assert_eq!(pass(&server).await, [""; 0]);
 }
+
+#[tokio::test]
+async fn an_inherited_pause_outlasts_an_approved_change_and_ends_with_resume() {
+    let server = recreated(on_all(&json!({"paused": true}))).await;
+    outcome(&server).await;
+    edit(&server, "pvechanges/prod-42", |change| {
+        change["spec"]["approved"] = json!(true);
+        change["status"] = json!({"releasedStage": 1, "outcome": "Succeeded"});
+    });
+    outcome(&server).await;
+    assert!(given_to(&server, "n1")["hold"].is_string());
+    edit(&server, "pveclusters/prod", |cluster| {
+        cluster["metadata"]["annotations"] = json!({"pvecm.io/resumed": "true"});
+    });
+    let context = super::freshness::operator(&server, false);
+    let seen = read(&ClusterKey::new("pve", "prod"), ReadFrom::Cache, &context).await.unwrap();
+    assert_eq!(seen.state.inherited_hold, None);
+}

@@ -203,8 +203,8 @@ causes! {
         means: "A host of this spec belongs to a cluster with another name.",
         prevents: "The change would replace that host's corosync.conf, and the other cluster would \
             lose a member.",
-        act: "Remove the host from the spec. If you do mean that cluster, recreate the PveCluster \
-            with its real name in `spec.clusterName`, which cannot be changed."
+        act: "Remove the host from the spec. If you do mean that cluster, as after you have \
+            renamed the PveCluster, set `spec.clusterName` to its name."
     }
     HostsDisagree: Temporary {
         means: "The members do not all have the same corosync.conf in /etc/pve, on the disk and in \

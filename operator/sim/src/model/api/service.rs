@@ -44,6 +44,10 @@ pub fn service(
             let bytes = body.collect_bytes().await.unwrap_or_default();
             let body = serde_json::from_slice(&bytes).unwrap_or(Value::Null);
             let call = Call::of(&head, body);
+            // The simulated hosts have no accounts.
+            if call.name.as_ref().is_some_and(|name| name.starts_with("pvecm-host-")) {
+                return Ok(response(failure(404, "NotFound")));
+            }
             let writes = head.method != Method::GET && call.kind != Kind::Lease;
             if writes {
                 caller.may_die();
@@ -53,19 +57,23 @@ pub fn service(
                 world
                     .note("asks", 0, || format!("{} {:?} {:?}", call.method, call.kind, call.name));
             });
-            let (code, answer) = travel(shared, call).await;
+            let answer = travel(shared, call).await;
             if writes {
                 caller.may_die();
             }
-            let mut response = Response::new(Body::from(answer));
-            *response.status_mut() = http::StatusCode::from_u16(code).unwrap_or_default();
-            Ok(response)
+            Ok(response(answer))
         }
     })
 }
 
 /// Status code and body.
 type Answer = (u16, Vec<u8>);
+
+fn response((code, body): Answer) -> Response<Body> {
+    let mut response = Response::new(Body::from(body));
+    *response.status_mut() = http::StatusCode::from_u16(code).unwrap_or_default();
+    response
+}
 
 /// The fault that is injected into a request, if any.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,0 +1,253 @@
+//! `kubectl pvecm plan --file DIRECTORY`: what a sync of that directory by Flux or Argo CD would do.
+
+use std::collections::BTreeSet;
+
+use kube::api::ListParams;
+use kube::{Api, Client, Resource, ResourceExt as _};
+use pvecm_core::reason::Cause;
+use pvecm_crds::{PveCluster, PveHost};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::connection::Connection;
+use crate::connection::field_owner::owner;
+use crate::dialogue::preview::{Preview, Target};
+use crate::input::{Manifests, Object, Validator};
+use crate::output::render::plan_output::PlanOutput;
+use crate::output::render::plan_text::render;
+use crate::output::{Text, Tone, label};
+use crate::source::live::{self, ClusterSnapshot};
+use crate::source::plan::of_cluster;
+
+const FLUX_LABEL: &str = "kustomize.toolkit.fluxcd.io/name";
+const ARGO_CD_ANNOTATION: &str = "argocd.argoproj.io/tracking-id";
+
+/// The effects of a sync.
+#[derive(Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Prediction {
+    /// Whether a cluster would be blocked, or lose its `PveCluster`.
+    pub stopped: bool,
+    /// The plan of each cluster of the directory.
+    clusters: Vec<PlanOutput>,
+    /// The clusters that the sync deletes.
+    deleted_clusters: Vec<String>,
+    deleted_hosts: Vec<String>,
+    /// The hosts that wait for their enrolment afterwards. The plans leave them out.
+    new_hosts: Vec<String>,
+    #[serde(skip)]
+    namespace: String,
+}
+
+pub async fn predict(files: &Manifests, connection: &Connection) -> anyhow::Result<Prediction> {
+    let (client, default) = connection.connect().await?;
+    let of_clusters = files.clusters.iter().map(|it| it.value.namespace());
+    let mut stated = of_clusters.chain(files.hosts.iter().map(|it| it.value.namespace())).flatten();
+    let namespace = connection.namespace.clone().or_else(|| stated.next()).unwrap_or(default);
+    if let Some(other) = stated.find(|it| *it != namespace) {
+        anyhow::bail!("the directory has an object of the namespace {other}, and not {namespace}");
+    }
+    Box::pin(predict_in(files, &client, namespace)).await
+}
+
+async fn predict_in(
+    files: &Manifests,
+    client: &Client,
+    namespace: String,
+) -> anyhow::Result<Prediction> {
+    let clusters = live::clusters(client, &namespace).await?;
+    let api = Api::namespaced(client.clone(), &namespace);
+    let hosts: Vec<PveHost> = live::list(&api, &ListParams::default()).await?;
+    let mut syncs = syncs_of(&clusters, &files.clusters);
+    syncs.extend(syncs_of(&hosts, &files.hosts));
+    let mut deleted = pruned(&clusters, &files.clusters, &syncs);
+    let deleted_hosts = pruned(&hosts, &files.hosts, &syncs);
+    let mut prediction = Prediction {
+        deleted_hosts: deleted_hosts.iter().map(|it| it.name_any()).collect(),
+        namespace,
+        ..Prediction::default()
+    };
+    for file in &files.clusters {
+        let mut file = Object { value: file.value.clone(), json: file.json.clone() };
+        // A renamed object takes over from the one that the same sync deletes.
+        let name = file.value.effective_name();
+        if let Some(at) = deleted.iter().position(|it| it.effective_name() == name) {
+            file.value.metadata.name = Some(deleted.remove(at).name_any());
+            file.value.spec.cluster_name = Some(name);
+        }
+        let namespace = prediction.namespace.clone();
+        let target = Target { client: client.clone(), namespace, file: &file };
+        let plan = prediction.plan(Box::pin(target.preview()).await?, files)?;
+        prediction.clusters.push(plan);
+    }
+    prediction.deleted_clusters = deleted.iter().map(|it| it.name_any()).collect();
+    prediction.stopped = !deleted.is_empty() || prediction.clusters.iter().any(|it| it.stopped);
+    Ok(prediction)
+}
+
+/// The Kustomization or Application that has applied an object. It is empty for another tool.
+fn sync_of(object: &impl Resource) -> Option<&str> {
+    let of_flux = object.labels().get(FLUX_LABEL).map(String::as_str);
+    let of_argo_cd = object.annotations().get(ARGO_CD_ANNOTATION).and_then(|it| it.split(':').next());
+    of_flux.or(of_argo_cd).or_else(|| owner(object, &["spec"]).map(|_| ""))
+}
+
+fn is_listed<K: Resource>(object: &K, files: &[Object<K>]) -> bool {
+    files.iter().any(|file| file.value.name_any() == object.name_any())
+}
+
+fn syncs_of<'a, K: Resource>(objects: &'a [K], files: &[Object<K>]) -> BTreeSet<&'a str> {
+    objects.iter().filter(|it| is_listed(*it, files)).filter_map(sync_of).collect()
+}
+
+/// The objects that this directory has had, and has no longer. If it keeps none, any may be its own.
+fn pruned<'a, K: Resource>(
+    objects: &'a [K],
+    files: &[Object<K>],
+    syncs: &BTreeSet<&str>,
+) -> Vec<&'a K> {
+    let was_listed = |it: &K| sync_of(it).is_some_and(|it| syncs.is_empty() || syncs.contains(it));
+    objects.iter().filter(|it| was_listed(it) && !is_listed(*it, files)).collect()
+}
+
+impl Prediction {
+    /// Plans a spec again, with the hosts as the sync leaves them.
+    fn plan(&mut self, preview: Preview, files: &Manifests) -> anyhow::Result<PlanOutput> {
+        let Preview { live, edited: mut snapshot, answer: with_live_hosts } = preview;
+        self.sync_hosts(&mut snapshot, files)?;
+        let is_new = |host: &&PveHost| {
+            host.spec.absence.is_none() && host.status.iter().all(|it| it.hostname.is_none())
+        };
+        let witness = snapshot.witness.as_ref().map(|(host, _)| host);
+        let new: Vec<String> =
+            snapshot.hosts.values().chain(witness).filter(is_new).map(PveHost::name_any).collect();
+        // A host that is not enrolled would hide every other obstacle.
+        let spec = &mut snapshot.cluster.spec;
+        if spec.nodes.iter().any(|node| !new.contains(&node.host())) {
+            spec.nodes.retain(|node| !new.contains(&node.host()));
+        }
+        if spec.witness().is_some_and(|witness| new.iter().any(|name| name == witness)) {
+            spec.quorum = live.and_then(|live| live.spec.quorum);
+        }
+        self.new_hosts.extend(new);
+        let mut answer = of_cluster(&snapshot)?;
+        answer.stop_at_later_obstacle();
+        answer.stopped &= answer.reason != Cause::HostNotEnrolled.reason();
+        let PlanOutput { spec_diff, ends, .. } = with_live_hosts;
+        Ok(PlanOutput { spec_diff, ends, ..answer })
+    }
+
+    fn sync_hosts(&self, snapshot: &mut ClusterSnapshot, files: &Manifests) -> anyhow::Result<()> {
+        let ClusterSnapshot { cluster, hosts, witness, .. } = snapshot;
+        let is_node = |name: &str| cluster.spec.nodes.iter().any(|node| node.host() == name);
+        // The finalizer keeps the object of a node that is being removed.
+        for name in &self.deleted_hosts {
+            hosts.retain(|host, _| host.as_str() != name || !is_node(name));
+            witness.take_if(|(host, _)| host.name_any() == *name);
+        }
+        for file in &files.hosts {
+            let name = file.value.name_any();
+            let host = if cluster.spec.witness() == Some(&name) {
+                &mut witness.get_or_insert_with(|| (file.value.clone(), Vec::new())).0
+            } else if is_node(&name) || hosts.keys().any(|host| host.as_str() == name) {
+                hosts.entry(name.parse()?).or_insert_with(|| file.value.clone())
+            } else {
+                continue;
+            };
+            *host = edited(host, &file.json["spec"])?;
+        }
+        Ok(())
+    }
+
+    pub fn text(&self, has_diffs: bool) -> Text {
+        let mut text = Text::default();
+        for name in &self.deleted_clusters {
+            text.verdict(name, Tone::Bad, "deleted");
+            let cause = format!("the directory no longer has the PveCluster {name}");
+            let help = "keep it. If you rename it, set `spec.clusterName` to its present name in corosync";
+            text.facts(&[("Cause", cause), (label::HELP, help.to_owned())]);
+            text.blank();
+        }
+        for plan in &self.clusters {
+            text.append(render(plan, has_diffs));
+        }
+        if !self.deleted_hosts.is_empty() {
+            text.line(format!("The sync deletes the PveHost of {}.", self.deleted_hosts.join(", ")));
+        }
+        if !self.new_hosts.is_empty() {
+            let Self { new_hosts, namespace, .. } = self;
+            text.line(format!(
+                "After the sync, run `kubectl pvecm host enrol --ssh {} -n {namespace}`.",
+                new_hosts.join(" ")
+            ));
+        }
+        if self.clusters.is_empty() && !self.stopped {
+            text.line("The directory has no PveCluster, and the sync deletes none.");
+        }
+        text
+    }
+}
+
+/// A host with the fields that a file states. Those of other managers stay.
+fn edited(host: &PveHost, stated: &Value) -> anyhow::Result<PveHost> {
+    let mut spec = json!(host.spec);
+    for (field, value) in stated.as_object().into_iter().flatten() {
+        spec[field] = value.clone();
+    }
+    let edited = PveHost { spec: serde_json::from_value(spec)?, ..host.clone() };
+    if edited.spec != host.spec {
+        Validator::check_update(host, &edited)?;
+    }
+    Ok(edited)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake;
+
+    fn synced_by(sync: &str, mut object: Value) -> Value {
+        object["metadata"]["labels"] = json!({FLUX_LABEL: sync});
+        object
+    }
+
+    fn host(name: &str) -> Value {
+        json!({"apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost", "metadata": {"name": name}, "spec": {}})
+    }
+
+    async fn predicted(live: &[Value], files: &[Value]) -> Prediction {
+        let directory = tempfile::tempdir().unwrap();
+        for (number, file) in files.iter().enumerate() {
+            let path = directory.path().join(format!("{number}.yaml"));
+            std::fs::write(path, file.to_string()).unwrap();
+        }
+        let files = Manifests::read_directory(directory.path()).unwrap();
+        Box::pin(predict_in(&files, &fake::client(&fake::server(live)), "pve".into())).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn only_the_objects_of_the_same_sync_count_as_dropped() {
+        let live = [
+            synced_by("pve", fake::cluster()),
+            synced_by("pve", host("n1")),
+            synced_by("pve", host("n2")),
+            synced_by("lab", host("m1")),
+            host("enrolled"),
+        ];
+        let dropped = predicted(&live, &[host("n1")]).await;
+        assert_eq!(json!([dropped.deleted_clusters, dropped.deleted_hosts]), json!([["prod"], ["n2"]]));
+        assert!(dropped.stopped && predicted(&live, &[]).await.stopped);
+    }
+
+    #[test]
+    fn a_rule_that_needs_the_stored_object_is_evaluated() {
+        let old: PveCluster = serde_json::from_value(fake::cluster()).unwrap();
+        let mut new = old.clone();
+        Validator::check_update(&old, &new).unwrap();
+        new.spec.cluster_name = Some("other".to_owned());
+        let error = Validator::check_update(&old, &new).unwrap_err().to_string();
+        assert!(error.contains("is immutable"), "{error}");
+        let foreign = serde_json::from_value(fake::reported("ForeignCluster", "Unknown")).unwrap();
+        Validator::check_update(&foreign, &new).unwrap();
+    }
+}
