@@ -389,7 +389,7 @@ fn the_single_namespace_overlay_has_no_cluster_role_binding() -> Result<()> {
 /// The scenarios `git_examples` run the example for Flux. Argo CD's must differ only in its own objects.
 #[test]
 fn the_examples_for_flux_and_argo_cd_install_the_same() -> Result<()> {
-    let flux = chart::read(&chart::kustomized("examples/flux/flux")?)?;
+    let flux = chart::read(&chart::kustomized("examples/flux/clusters/prod/pvecm")?)?;
     let applications = chart::read(&chart::kustomized("examples/argocd/apps")?)?;
     let application = |name: &str| {
         let found = applications.iter().find(|object| object["metadata"]["name"] == name);

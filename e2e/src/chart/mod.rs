@@ -99,7 +99,23 @@ pub fn made() -> Result<Vec<(PathBuf, String)>> {
         let text = text.replace("managed-by: Helm", "managed-by: kustomize");
         Ok((manifests().join(path), text))
     };
-    GENERATED.iter().map(file).chain([argo_cd_values()]).collect()
+    let mut files: Vec<_> = GENERATED.iter().map(file).chain([argo_cd_values()]).collect::<Result<_>>()?;
+    files.extend(components_of_examples()?);
+    Ok(files)
+}
+
+/// Each example repository has its own copy of the components that it needs.
+fn components_of_examples() -> Result<Vec<(PathBuf, String)>> {
+    let mut files = Vec::new();
+    for component in ["flux-controller", "flux-health", "argocd-health"] {
+        let (tool, _) = component.split_once('-').unwrap_or_default();
+        let copy = manifests().join(format!("examples/{tool}/components/{component}"));
+        for entry in std::fs::read_dir(manifests().join("components").join(component))? {
+            let entry = entry?;
+            files.push((copy.join(entry.file_name()), std::fs::read_to_string(entry.path())?));
+        }
+    }
+    Ok(files)
 }
 
 /// The health checks as values for Argo CD's own chart.

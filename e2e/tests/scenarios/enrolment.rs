@@ -54,6 +54,7 @@ fn a_host_reconnects_after_losing_its_token_ca_or_pvehost() -> Result<()> {
 
     let token = lab.host("n3")?.run(&["cat", TOKEN])?;
     kubectl(&lab, &["delete", "pvehost", "n3"])?;
+    crate::full_restart::ask(&lab, &["host", "revoke", "n3"])?;
     is_revoked(&lab, &token)?;
     doctor_reports(&lab, "n3", "which was revoked")?;
     let line = lab.enrol("n3", &["--one-line"])?;

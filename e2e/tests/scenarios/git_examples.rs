@@ -3,6 +3,7 @@
 mod ansible;
 mod checkout;
 mod deletions;
+mod mistakes;
 mod rebuild;
 
 use std::time::Duration;

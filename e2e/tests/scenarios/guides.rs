@@ -324,6 +324,7 @@ fn uninstalls(reader: &mut Reader<'_>) -> Result<()> {
     let before = on_disk(reader.lab, "n1")?;
     reader.types("delete pvecluster")?;
     reader.types("delete pvehost")?;
+    reader.types("delete serviceaccount pvecm-host-n1")?;
     reader.types_on("n1", "apt-mark")?;
     reader.types_on("n1", "apt purge")?;
     reader.types("helm uninstall")?;

@@ -27,6 +27,7 @@ fn the_api_server_confines_the_operator_editors_and_revoked_tokens() -> Result<(
     manual_approval_holds(&operator)?;
     max_risk_holds(&operator)?;
     operator_writes_only_its_own_fields(&operator)?;
+    operator_sets_only_the_owner_of_a_hosts_account(&operator)?;
     editor_cannot_approve_or_act_as_the_operator(&lab)?;
     host_tokens_can_be_revoked(&lab)?;
     println!("the changes of a deleted cluster can be finished");
@@ -117,6 +118,23 @@ fn operator_writes_only_its_own_fields(operator: &Account<'_>) -> Result<()> {
         succeeded(&operator.patch_status(host, &status)?)?;
     }
     Ok(())
+}
+
+fn operator_sets_only_the_owner_of_a_hosts_account(operator: &Account<'_>) -> Result<()> {
+    const DENIAL: &str = "only whether a PveHost owns its account";
+    let lab = operator.lab;
+    // kubectl reads an object before it patches it.
+    kubectl(lab, &["create", "role", "reader", "--verb=get", "--resource=sa,roles"])?;
+    let account = "--serviceaccount=pvecm-system:pvecm-operator";
+    kubectl(lab, &["create", "rolebinding", "reader", "--role=reader", account])?;
+    let owners = |owners: Value| json!({"metadata": {"ownerReferences": owners}});
+    let foreign = json!([{"apiVersion": "v1", "kind": "Secret", "name": "gone", "uid": "u-0"}]);
+    eventually("the policy to refuse a foreign owner", || {
+        denied(&operator.patch("role/reader", &owners(json!([])))?, DENIAL)
+    })?;
+    denied(&operator.patch("serviceaccount/pvecm-host-n1", &owners(foreign))?, DENIAL)?;
+    denied(&operator.patch("role/pvecm-host-n1", &json!({"rules": []}))?, DENIAL)?;
+    succeeded(&operator.patch("role/pvecm-host-n1", &owners(json!([])))?)
 }
 
 fn editor_cannot_approve_or_act_as_the_operator(lab: &Lab) -> Result<()> {

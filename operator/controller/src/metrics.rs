@@ -192,7 +192,13 @@ impl Default for Metrics {
         for outcome in Outcome::ALL {
             drop(changes.get_or_create(&ChangeLabels::from(outcome)));
         }
-        Self { passes, changes, clusters: Mutex::default(), unseen: Mutex::default(), without_cluster: Family::default() }
+        Self {
+            passes,
+            changes,
+            clusters: Mutex::default(),
+            unseen: Mutex::default(),
+            without_cluster: Family::default(),
+        }
     }
 }
 
@@ -427,7 +433,11 @@ impl Gauges {
         let written = "Unix time at which the newest outside copy was written";
         registry.register("cluster_copy_written_timestamp_seconds", written, self.copy_written);
         let rehearsed = "Unix time at which the outside copy was last restored in a rehearsal";
-        registry.register("cluster_copy_rehearsed_timestamp_seconds", rehearsed, self.copy_rehearsed);
+        registry.register(
+            "cluster_copy_rehearsed_timestamp_seconds",
+            rehearsed,
+            self.copy_rehearsed,
+        );
         registry.register(
             "cluster_problems",
             "Problems that the health checks list",

@@ -71,7 +71,7 @@ fn every_kustomization_builds_and_every_component_changes_its_parent() -> Result
         if let Some(component) = name.strip_prefix("components/") {
             let with = build_parent(component, true).context(name.to_string())?;
             ensure!(with != build_parent(component, false)?, "{name} changes nothing");
-        } else {
+        } else if !name.contains("/components/") && !name.ends_with("/flux-system") {
             ensure!(!chart::read(&chart::kustomized(&name)?)?.is_empty(), "{name} is empty");
         }
     }
@@ -117,6 +117,27 @@ fn the_examples_values_install_the_alerts_where_prometheus_can_read_them() -> Re
         let objects = chart::objects(&flags)?;
         let found = ["PrometheusRule", "ServiceMonitor"].map(|kind| all(&objects, kind).count());
         ensure!(found == [expected; 2], "{flags:?} renders {found:?}");
+    }
+    Ok(())
+}
+
+/// `flux bootstrap` writes two files, and its directory has no kustomization. Flux then takes each
+/// subdirectory as a resource.
+#[test]
+fn the_example_for_flux_builds_as_it_is_copied() -> Result<()> {
+    let copy = tempfile::tempdir()?;
+    let example = repository().join("manifests/examples/flux/.");
+    crate::command::run(std::process::Command::new("cp").arg("-r").arg(example).arg(copy.path()))?;
+    let root = copy.path().join("clusters/prod");
+    let (_, controller) = parent_of("flux-controller").context("no controller")?;
+    fs::write(root.join("flux-system/gotk-components.yaml"), controller.to_string())?;
+    fs::write(root.join("flux-system/gotk-sync.yaml"), "")?;
+    let entries = fs::read_dir(&root)?.map(|entry| Ok(entry?.file_name().display().to_string()));
+    let resources = json!({"resources": entries.collect::<Result<Vec<_>>>()?});
+    fs::write(root.join("kustomization.yaml"), resources.to_string())?;
+    let built = chart::kustomize(&root)?;
+    for part in ["CancelHealthCheckOnNewRevision", "healthCheckExprs", "HelmRelease"] {
+        ensure!(built.contains(part), "{part} is missing in:\n{built}");
     }
     Ok(())
 }

@@ -38,7 +38,10 @@ fn the_play_enrols_once_and_repairs_a_revoked_host() -> Result<()> {
     expect(&lab, "host revoke n2", 0, &["are revoked"])?;
     wait_for(&lab, "n2", "! pvecm-agent enrol --check")?;
     for flags in ["--check", ""] {
-        ensure!(play(&lab, flags)?.matches("changed=0 ").count() == 1, "only n2 needs the enrolment");
+        ensure!(
+            play(&lab, flags)?.matches("changed=0 ").count() == 1,
+            "only n2 needs the enrolment"
+        );
     }
     expect(&lab, "host enrol n1 --output spare.yaml", 0, &["expires in an hour"]).map(drop)
 }
@@ -91,8 +94,9 @@ fn a_newer_file_revokes_an_unused_one(lab: &Lab) -> Result<()> {
 fn play(lab: &Lab, flags: &str) -> Result<String> {
     let line = GUIDE.lines().find(|line| line.starts_with("ansible-playbook "));
     let line = line.context("the guide has no command")?.replace("./pvecm-agent.deb", PACKAGE);
-    let output =
-        lab.host("w1")?.sh(&format!("cd /root; LC_ALL=C.UTF-8 {line} {flags} </dev/null 2>&1 | cat"))?;
+    let output = lab
+        .host("w1")?
+        .sh(&format!("cd /root; LC_ALL=C.UTF-8 {line} {flags} </dev/null 2>&1 | cat"))?;
     println!("{output}");
     let (_, summary) = output.split_once("PLAY RECAP").context("Ansible has not finished")?;
     ensure!(

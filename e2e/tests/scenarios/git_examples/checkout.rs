@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::controlplane::tools::{self, Tool};
 use pvecm_e2e::operator::repository;
-use pvecm_e2e::{Lab, agents, chart, command};
+use pvecm_e2e::{Lab, agents, binaries, chart, command};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -23,15 +23,25 @@ const LONG: Duration = Duration::from_secs(180);
 pub struct Checkout<'lab> {
     pub lab: &'lab Lab,
     directory: TempDir,
-    /// The example's `flux/`, as kustomize builds it.
+    /// The example's objects for Flux, as kustomize builds it.
     flux_objects: Vec<Value>,
 }
 
 impl<'lab> Checkout<'lab> {
-    /// Copies the directory that the example's Kustomization syncs, with the lab's cluster name.
+    /// Like [`Self::as_copied`], with one link and without the outside copy.
     pub fn of(lab: &'lab Lab) -> Result<Self> {
+        let checkout = Self::as_copied(lab)?;
+        checkout.edit_spec(|spec| {
+            spec["links"] = json!([{"number": 0, "network": spec["links"][0]["network"]}]);
+            spec.as_object_mut().and_then(|spec| spec.remove("outsideCopy"));
+        })?;
+        Ok(checkout)
+    }
+
+    /// Copies the directory that the example's Kustomization syncs, with the lab's cluster name.
+    pub fn as_copied(lab: &'lab Lab) -> Result<Self> {
         let example = repository().join("manifests/examples/flux");
-        let flux_objects = chart::read(&chart::kustomize(&example.join("flux"))?)?;
+        let flux_objects = chart::read(&chart::kustomize(&example.join("clusters/prod/pvecm"))?)?;
         let checkout = Self { lab, directory: TempDir::new()?, flux_objects };
         let synced = example.join(checkout.flux_setting("Kustomization", "/spec/path")?);
         for entry in fs::read_dir(synced)? {
@@ -133,7 +143,7 @@ impl<'lab> Checkout<'lab> {
         self.run(documented(words)?)
     }
 
-    /// Runs a shell command that has kubectl, but not the plugin.
+    /// Runs a shell command that has kubectl. It has the plugin only after [`Self::add_viewer`].
     pub fn run(&self, line: &str) -> Result<String> {
         let line = line.replace(" prod ", &format!(" {CLUSTER} "));
         println!("$ {line}");
@@ -141,6 +151,26 @@ impl<'lab> Checkout<'lab> {
         shell.arg(format!("PATH={}:/usr/bin:/bin", self.directory.path().display()));
         shell.env("KUBECONFIG", self.lab.control_plane()?.kubeconfig());
         command::run(shell.args(["bash", "-c", &line]))
+    }
+
+    /// Creates the guide's account for pull requests.
+    pub fn add_viewer(&self) -> Result<()> {
+        self.follow_guide("create serviceaccount")?;
+        self.follow_guide("--clusterrole view")?;
+        let token = kubectl(self.lab, &["create", "token", "pull-requests", "--duration=3h"])?;
+        let account = self.lab.control_plane()?.write_kubeconfig("viewer", token.trim())?;
+        symlink(binaries::find("kubectl-pvecm")?, self.file("kubectl-pvecm"))?;
+        Ok(symlink(account, self.file("viewer"))?)
+    }
+
+    /// Runs the guide's check of a pull request with that account, and returns whether it passes.
+    pub fn passes_check(&self) -> Result<bool> {
+        let directory = self.directory.path().display();
+        let check = documented("pvecm plan --file")?.replace("--file pve", &format!("--file {directory}"));
+        let output = self.run(&format!("KUBECONFIG={directory}/viewer {check} 2>&1; echo $?"))?;
+        println!("{output}");
+        ensure!(!output.contains("rolebinding"), "the check advises asking for more rights");
+        Ok(output.trim_end().ends_with("\n0"))
     }
 
     /// Forgets what was synced, as a Flux in a new Kubernetes does.

@@ -4,9 +4,9 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use super::checkout::Checkout;
-use super::{FOUR, four_hosts, is_being_deleted, wait_removed, wait_revoked};
+use super::{FOUR, four_hosts, is_being_deleted, wait_removed};
 use crate::full_restart::{ask, on_disk};
-use crate::support::{CLUSTER, HOSTS, get, judge, kubectl, wait_reason};
+use crate::support::{CLUSTER, HOSTS, get, judge, kubectl, wait_for, wait_reason};
 
 /// The operator has permissions only in `pve`, so the deletion of that namespace takes its Role.
 #[test]
@@ -23,7 +23,7 @@ fn manual_edits_survive_a_sync_and_no_deletion_hangs() -> Result<()> {
     only_edits_under_the_documented_manager_survive(&git)?;
     the_plugins_edits_survive(&git)?;
     a_deletion_before_the_edit_waits_for_the_removal(&git)?;
-    a_member_loses_its_access_and_is_enrolled_again(&git)?;
+    a_revoked_member_stays_out_until_it_is_enrolled_again(&git)?;
     a_removal_goes_on_after_a_foreground_deletion(&git)?;
     the_namespace_goes_and_the_cluster_stays(&git)
 }
@@ -78,25 +78,26 @@ fn a_deletion_before_the_edit_waits_for_the_removal(git: &Checkout<'_>) -> Resul
     git.settle(&HOSTS)
 }
 
-fn a_member_loses_its_access_and_is_enrolled_again(git: &Checkout<'_>) -> Result<()> {
-    kubectl(git.lab, &["delete", "pvehost", "n3", "--wait=false"])?;
-    wait_revoked(git.lab, "n3")?;
+fn a_revoked_member_stays_out_until_it_is_enrolled_again(git: &Checkout<'_>) -> Result<()> {
+    let lab = git.lab;
+    ask(lab, &["host", "revoke", "n3"])?;
+    wait_for(lab, "n3", "pvecm-agent enrol --check 2>&1 | grep 'was revoked'")?;
+    kubectl(lab, &["delete", "pvehost", "n3"])?;
     git.sync()?;
-    git.lab.host("n3")?.sh(&git.lab.enrol("n3", &["--one-line"])?)?;
+    wait_reason(lab, "Stalled", "HostNotEnrolled")?;
+    lab.host("n3")?.sh("pvecm-agent enrol --check 2>&1 | grep 'was revoked'")?;
+    lab.host("n3")?.sh(&lab.enrol("n3", &["--one-line"])?)?;
     git.settle(&HOSTS)
 }
 
-/// Argo CD prunes in this way by default. The agent's credentials go at once.
+/// Argo CD prunes in this way by default.
 fn a_removal_goes_on_after_a_foreground_deletion(git: &Checkout<'_>) -> Result<()> {
     let lab = git.lab;
     let staying = ["n1", "n2"];
     kubectl(lab, &["delete", "pvehost", "n3", "--cascade=foreground", "--wait=false"])?;
-    kubectl(lab, &["wait", "--for=delete", "serviceaccount/pvecm-host-n3", "--timeout=20s"])?;
     git.list_hosts(&staying)?;
     git.list_nodes(&staying)?;
     git.sync()?;
-    wait_reason(lab, "Stalled", "HostNotConnected")?;
-    lab.host("n3")?.sh(&lab.enrol("n3", &["--renew", "--one-line"])?)?;
     git.approve("Remove n3")?;
     wait_removed(lab, "n3")?;
     git.settle(&staying)

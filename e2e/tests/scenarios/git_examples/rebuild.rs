@@ -5,8 +5,7 @@ use pvecm_e2e::lab::Level;
 use pvecm_e2e::{Lab, Options};
 use serde_json::{Value, json};
 
-use super::checkout::{Checkout, documented};
-use crate::approval::plugin;
+use super::checkout::Checkout;
 use crate::full_restart::on_disk;
 use crate::ssh::workstation::{allow_login, expect, install_plugin};
 use crate::support::{
@@ -65,21 +64,11 @@ fn wait_migration(lab: &Lab, is_insecure: bool) -> Result<()> {
     wait_for(lab, "n1", &format!("{not}grep insecure /etc/pve/datacenter.cfg"))
 }
 
-/// Runs the guide's check of a pull request, with the role `view` in the hosts' namespace.
 fn a_viewer_plans_a_pull_request(git: &Checkout<'_>) -> Result<()> {
-    let lab = git.lab;
-    git.follow_guide("create serviceaccount")?;
-    git.follow_guide("--clusterrole view")?;
-    let token = kubectl(lab, &["create", "token", "pull-requests"])?;
-    let account = lab.control_plane()?.write_kubeconfig("viewer", token.trim())?;
-    let file = git.file("cluster.yaml").display().to_string();
-    let line = documented("pvecm plan prod --file")?.replace(" prod ", &format!(" {CLUSTER} "));
-    let line = line.replace("pve/cluster.yaml", &file);
-    let arguments: Vec<&str> = line.split_whitespace().skip(2).collect();
-    for (network, code) in [("10.99.0.0/24", 1), ("10.50.0.0/24", 0)] {
+    git.add_viewer()?;
+    for (network, passes) in [("10.99.0.0/24", false), ("10.50.0.0/24", true)] {
         git.edit_spec(|spec| spec["links"][0]["network"] = json!(network))?;
-        let planned = plugin(lab, &account, &arguments)?;
-        ensure!(planned.code == code, "with {network}: {planned:?}");
+        ensure!(git.passes_check()? == passes, "with {network}");
     }
     Ok(())
 }
@@ -126,6 +115,11 @@ fn the_held_commit_waits(git: &Checkout<'_>) -> Result<()> {
     ensure!(!has_priority()?, "the held change has run");
     git.approve(why)?;
     ensure!(has_priority()?, "the approved change has not run");
+    git.edit_spec(|spec| spec["links"][0]["priority"] = json!(21))?;
+    git.sync()?;
+    git.waiting_change(why)?;
+    expect(git.lab, "resume", 0, &["no longer paused"])?;
+    wait_for(git.lab, "n1", "grep 'knet_link_priority: 21' /etc/corosync/corosync.conf")?;
     git.settle(&HOSTS)
 }
 

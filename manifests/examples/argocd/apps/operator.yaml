@@ -14,6 +14,10 @@ spec:
       valuesObject:
         image:
           repository: registry.example.net/pvecm-operator
+        monitoring:
+          rules:
+            # The alerts link to the runbooks below this URL.
+            repositoryUrl: https://git.example.net/pvecm-operator/blob/v0.4.0/
   destination:
     server: https://kubernetes.default.svc
     namespace: pvecm-system

@@ -25,5 +25,5 @@ spec:
       backoff: {duration: 5s, factor: 2, maxDuration: 20s}
     syncOptions:
     - ServerSideApply=true
-    # Argo CD's default, foreground, would revoke a pruned host's access before its node has left.
+    # Argo CD's default, foreground, would delete a pruned host's heartbeat while its node leaves.
     - PrunePropagationPolicy=background

@@ -88,7 +88,8 @@ async fn predict_in(
 /// The Kustomization or Application that has applied an object. It is empty for another tool.
 fn sync_of(object: &impl Resource) -> Option<&str> {
     let of_flux = object.labels().get(FLUX_LABEL).map(String::as_str);
-    let of_argo_cd = object.annotations().get(ARGO_CD_ANNOTATION).and_then(|it| it.split(':').next());
+    let of_argo_cd =
+        object.annotations().get(ARGO_CD_ANNOTATION).and_then(|it| it.split(':').next());
     of_flux.or(of_argo_cd).or_else(|| owner(object, &["spec"]).map(|_| ""))
 }
 
@@ -164,7 +165,8 @@ impl Prediction {
         for name in &self.deleted_clusters {
             text.verdict(name, Tone::Bad, "deleted");
             let cause = format!("the directory no longer has the PveCluster {name}");
-            let help = "keep it. If you rename it, set `spec.clusterName` to its present name in corosync";
+            let help =
+                "keep it. If you rename it, set `spec.clusterName` to its present name in corosync";
             text.facts(&[("Cause", cause), (label::HELP, help.to_owned())]);
             text.blank();
         }
@@ -172,7 +174,10 @@ impl Prediction {
             text.append(render(plan, has_diffs));
         }
         if !self.deleted_hosts.is_empty() {
-            text.line(format!("The sync deletes the PveHost of {}.", self.deleted_hosts.join(", ")));
+            text.line(format!(
+                "The sync deletes the PveHost of {}.",
+                self.deleted_hosts.join(", ")
+            ));
         }
         if !self.new_hosts.is_empty() {
             let Self { new_hosts, namespace, .. } = self;
@@ -222,7 +227,9 @@ mod tests {
             std::fs::write(path, file.to_string()).unwrap();
         }
         let files = Manifests::read_directory(directory.path()).unwrap();
-        Box::pin(predict_in(&files, &fake::client(&fake::server(live)), "pve".into())).await.unwrap()
+        Box::pin(predict_in(&files, &fake::client(&fake::server(live)), "pve".into()))
+            .await
+            .unwrap()
     }
 
     #[tokio::test]
@@ -235,7 +242,10 @@ mod tests {
             host("enrolled"),
         ];
         let dropped = predicted(&live, &[host("n1")]).await;
-        assert_eq!(json!([dropped.deleted_clusters, dropped.deleted_hosts]), json!([["prod"], ["n2"]]));
+        assert_eq!(
+            json!([dropped.deleted_clusters, dropped.deleted_hosts]),
+            json!([["prod"], ["n2"]])
+        );
         assert!(dropped.stopped && predicted(&live, &[]).await.stopped);
     }
 

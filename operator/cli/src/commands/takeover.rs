@@ -94,7 +94,9 @@ impl Takeovers {
         }
         let mut text = Text::default();
         text.line(format!("The guests and settings of {}:", self.node));
-        self.guests.iter().for_each(|(takeover, ids)| text.indented(takeover.describe(&self.table, ids)));
+        self.guests
+            .iter()
+            .for_each(|(takeover, ids)| text.indented(takeover.describe(&self.table, ids)));
         self.chores.iter().for_each(|(_, step)| text.indented(step));
         if self.guests.is_empty() && self.has_files {
             text.indented("move its templates");
@@ -119,8 +121,11 @@ impl Takeovers {
         let mut chosen = BTreeMap::new();
         for (takeover, ids) in std::mem::take(&mut self.guests) {
             if matches!(takeover, Takeover::Whole(_) | Takeover::FromReplica(_)) {
-                let question =
-                    format!("Do not wait for {}, and {}?", self.node, takeover.describe(&self.table, &ids));
+                let question = format!(
+                    "Do not wait for {}, and {}?",
+                    self.node,
+                    takeover.describe(&self.table, &ids)
+                );
                 if user::confirm(&question)? == Some(true) {
                     chosen.insert(takeover, ids);
                 }

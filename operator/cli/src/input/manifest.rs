@@ -228,7 +228,15 @@ impl Manifests {
 
     /// Like [`Self::read`], for what Flux or Argo CD would apply from a directory.
     pub fn read_directory(path: &Path) -> Result<Self> {
-        Self::load(&path.into(), directory::files(path)?.iter().map(|(input, text)| documents_in(input, text)).collect::<Result<Vec<_>>>()?.concat(), Purpose::Apply)
+        Self::load(
+            &path.into(),
+            directory::files(path)?
+                .iter()
+                .map(|(input, text)| documents_in(input, text))
+                .collect::<Result<Vec<_>>>()?
+                .concat(),
+            Purpose::Apply,
+        )
     }
 
     /// Reads the output of `kubectl get pvehosts -o yaml`.

@@ -325,7 +325,8 @@ impl Enroller<'_> {
         let restart = self.inventory.before_restart(name.as_str()).await?;
         let Self { settings, witness, .. } = *self;
         let request = Request { host: name.clone(), witness, renew, settings: settings.clone() };
-        let Enrolment { bootstrap, expiry, is_spare } = enrol(&self.inventory.client, &request).await?;
+        let Enrolment { bootstrap, expiry, is_spare } =
+            enrol(&self.inventory.client, &request).await?;
         let file = pvecm_crds::yaml::write(&bootstrap).map_err(anyhow::Error::new)?;
         host.session.enrol(&file, host.former_server.is_some()).await?;
         if !is_spare {

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use pvecm_crds::edit_report::EditReport;
 use anyhow::{Context as _, bail};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -17,6 +16,7 @@ use pvecm_core::situation::observed::ObservedCluster;
 use pvecm_crds::condition::kind;
 use pvecm_crds::convert::{ClusterObjects, HostObject, WitnessObject};
 use pvecm_crds::decode::{self, Decode, Decoded};
+use pvecm_crds::edit_report::EditReport;
 use pvecm_crds::{CLUSTER_LABEL, PveChange, PveCluster, PveHost, convert};
 
 use crate::output::terms;

@@ -144,7 +144,9 @@ impl ManagedCluster {
     /// Says that the next change will need approval, and why.
     pub fn inherited_hold_note(&self) -> Option<String> {
         let why = self.inherited_hold.as_ref()?;
-        Some(format!("the next change needs approval, because {why}; `kubectl pvecm resume` ends that"))
+        Some(format!(
+            "the next change needs approval, because {why}; `kubectl pvecm resume` ends that"
+        ))
     }
 
     /// The node whose maintenance holds back new changes. The return of a node that has left the spec is

@@ -19,12 +19,12 @@ use pvecm_crds::file_edit::FileEdit;
 use pvecm_crds::trials::TrialRow;
 use tokio::sync::mpsc;
 
-use crate::history::HistoryError;
 use super::cluster::diagnose;
 use super::line::Line;
 use crate::adapters::{run_within, watch};
 use crate::api::{self, ConnectivityError, ConnectivityInfo};
 use crate::components::monitor::last_boot::current_record;
+use crate::history::HistoryError;
 use crate::history::file_edits::FileEdits;
 use crate::host::encryption::SealingKey;
 use crate::host::ledger_file::LedgerFile;

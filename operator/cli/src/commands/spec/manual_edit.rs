@@ -11,7 +11,7 @@ use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::EditFlags;
 use crate::exit::Verdict;
 use crate::source::live::ClusterSnapshot;
-use crate::source::{present};
+use crate::source::present;
 
 /// The `manual-edit` commands.
 #[derive(Debug, clap::Subcommand)]

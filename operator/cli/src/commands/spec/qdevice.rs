@@ -10,8 +10,8 @@ use pvecm_crds::host::Role;
 use pvecm_crds::reference::HostRef;
 use pvecm_crds::spec::name_address;
 
-use crate::commands::external_qnetd;
 use super::hosts::{EnrolFlags, Enrolment, Hindrance, refusal};
+use crate::commands::external_qnetd;
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::{ApplyFlags, EditFlags};

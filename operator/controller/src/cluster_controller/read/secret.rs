@@ -89,9 +89,7 @@ pub async fn read(
         Ok(Some(secret)) => validate(secret.data.unwrap_or_default())
             .map_err(|cause| Unusable::Invalid { name, cause }),
         Ok(None) => Err(Unusable::Missing { name, namespace }),
-        Err(error) if error.is_forbidden() => {
-            Err(Unusable::Forbidden { name, namespace })
-        }
+        Err(error) if error.is_forbidden() => Err(Unusable::Forbidden { name, namespace }),
         Err(error) => return Err(error),
     };
     Ok(Some(match validated {

@@ -314,7 +314,9 @@ async fn the_account_ends_with_the_pvehost_of_a_node_that_has_left() {
     }
     let server = remembering().await;
     list_nodes(&server, 2);
-    edit(&server, PROD, |it| it["status"]["nodes"] = json!([{"name": "n1", "nodeId": 1, "online": true}]));
+    edit(&server, PROD, |it| {
+        it["status"]["nodes"] = json!([{"name": "n1", "nodeId": 1, "online": true}])
+    });
     assert!(!owns_account(&server, operator(&server, false)).await, "its removal still runs");
     assert!(owns_account(&server, without_n3(&server)).await, "it was removed while it was off");
 }

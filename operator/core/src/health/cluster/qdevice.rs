@@ -27,8 +27,13 @@ fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option
     let problem = |code, headline: String| Problem::new(code, Subject::node(name), headline);
     Some(match QdeviceFault::of(cluster.config.quorum.device.is_some(), &view.device)? {
         QdeviceFault::NoCertificate => {
-            let problem = problem(Code::QdeviceNoCertificate, format!("{name} has no certificate for the QDevice"))
-                .because("corosync.conf expects the QDevice's vote, but corosync-qdevice cannot start.");
+            let problem = problem(
+                Code::QdeviceNoCertificate,
+                format!("{name} has no certificate for the QDevice"),
+            )
+            .because(
+                "corosync.conf expects the QDevice's vote, but corosync-qdevice cannot start.",
+            );
             match cluster.repair() {
                 Some(repair) => problem.then_use(format!("run {STEP}"), [repair]),
                 None => problem.then("run `pvecm qdevice remove` while all nodes are online, and set it up again if you need it"),
@@ -37,19 +42,34 @@ fn of_node(cluster: &Cluster<'_>, member: Member<'_>, view: &HostView) -> Option
         // The agent restarts an enabled daemon.
         QdeviceFault::Stopped => stopped(member).tentative(view.device.enabled),
         // It has no vote for some seconds after each change of the membership.
-        QdeviceFault::NoVote => problem(Code::QdeviceNoVote, format!("The QDevice gives no vote to {name}"))
-            .because("corosync-qdevice runs there.")
-            .then_run("systemctl restart corosync-qdevice; corosync-qdevice-tool -s")
-            .tentative(true),
-        QdeviceFault::DaemonLeft => problem(Code::QdeviceLeftover, format!("corosync-qdevice is enabled on {name}"))
-            .because("corosync.conf has no QDevice, so it was only half removed.")
-            .then_run("systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice"),
+        QdeviceFault::NoVote => {
+            problem(Code::QdeviceNoVote, format!("The QDevice gives no vote to {name}"))
+                .because("corosync-qdevice runs there.")
+                .then_run("systemctl restart corosync-qdevice; corosync-qdevice-tool -s")
+                .tentative(true)
+        }
+        QdeviceFault::DaemonLeft => {
+            problem(Code::QdeviceLeftover, format!("corosync-qdevice is enabled on {name}"))
+                .because("corosync.conf has no QDevice, so it was only half removed.")
+                .then_run(
+                    "systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice",
+                )
+        }
         // The operator keeps the certificates while an odd number of nodes needs no QDevice.
-        QdeviceFault::CertificateLeft if cluster.scope.cluster.is_some() || cluster.scope.may_be_managed => return None,
-        QdeviceFault::CertificateLeft => problem(Code::QdeviceLeftover, format!("{name} has the \
-            certificate of a former QDevice"))
-            .because("It would get in the way of `pvecm qdevice setup`.")
-            .then_run("rm -rf /etc/corosync/qdevice"),
+        QdeviceFault::CertificateLeft
+            if cluster.scope.cluster.is_some() || cluster.scope.may_be_managed =>
+        {
+            return None;
+        }
+        QdeviceFault::CertificateLeft => problem(
+            Code::QdeviceLeftover,
+            format!(
+                "{name} has the \
+            certificate of a former QDevice"
+            ),
+        )
+        .because("It would get in the way of `pvecm qdevice setup`.")
+        .then_run("rm -rf /etc/corosync/qdevice"),
     })
 }
 

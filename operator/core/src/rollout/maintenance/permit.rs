@@ -198,12 +198,12 @@ impl Judge<'_> {
     }
 
     /// Places the guests that have to leave the node, except the `settled` ones.
-    pub(super) fn place(
-        &self,
-        placer: Placer<'_>,
-        node: &str,
+    pub(super) fn place<'p>(
+        &'p self,
+        placer: Placer<'p>,
+        node: &'p str,
         settled: &BTreeSet<u32>,
-    ) -> Result<Placement, Hold> {
+    ) -> Result<Placement<'p>, Hold> {
         let comeback = &self.maintenance.comeback;
         let running = comeback.running_on(node);
         if let Some(kill) = harm::kill(node, running, &comeback.table, self.observed) {
@@ -355,7 +355,7 @@ impl Judge<'_> {
     }
 }
 
-fn accepted(placement: &Placement) -> Result<Vec<Move>, Hold> {
+fn accepted(placement: &Placement<'_>) -> Result<Vec<Move>, Hold> {
     match placement.obstacles() {
         obstacles if obstacles.is_empty() => Ok(placement.moves()),
         obstacles => Err(Hold::Lasting(obstacles.join(". "))),

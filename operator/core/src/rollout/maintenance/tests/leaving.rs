@@ -69,7 +69,8 @@ fn a_guest_of_a_lost_node_goes_where_its_disks_are() {
     site.minute_with(None, Options::default());
     let table = &site.case.maintenance.comeback.table;
     let takeovers = table.takeovers("n3", &["n1", "n2"]);
-    let lines: Vec<_> = takeovers.iter().map(|(takeover, ids)| takeover.describe(table, ids)).collect();
+    let lines: Vec<_> =
+        takeovers.iter().map(|(takeover, ids)| takeover.describe(table, ids)).collect();
     let expected = [
         "recover guest 100 on n1",
         "recover guest 101 on n1, without the writes since the last replication",

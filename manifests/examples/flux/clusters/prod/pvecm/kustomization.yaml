@@ -1,9 +1,8 @@
-# Add this directory to what `flux bootstrap` syncs.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
 - operator.yaml
 - pve.yaml
 components:
-# Makes a problem of the cluster fail the sync. Copy this component too, and correct the path.
+# Makes a problem of the cluster fail the sync.
 - ../../../components/flux-health

@@ -30,3 +30,7 @@ spec:
   values:
     image:
       repository: registry.example.net/pvecm-operator
+    monitoring:
+      rules:
+        # The alerts link to the runbooks below this URL.
+        repositoryUrl: https://git.example.net/pvecm-operator/blob/v0.4.0/
