@@ -84,27 +84,26 @@ impl<'a> EditReport<'a> {
 mod tests {
     use std::collections::BTreeMap;
 
-    use pvecm_core::situation::observed::HostView;
     use serde_json::json;
 
     use super::*;
+    use crate::convert::observed_with_unreadable;
 
     #[test]
     fn the_last_report_of_a_host_that_is_gone_counts_only_if_no_host_reports() {
         let host = |name: &str, hour: u32| {
             let edit = json!({"path": "corosync.conf", "time": format!("2026-01-01T0{hour}:00:00Z"),
-                "change": "changed", "digest": "a", "undo": ""});
+                "change": "changed", "digest": "a".repeat(64), "undo": ""});
             let health = json!({"fileEdits": [edit], "earlierConfig": name});
-            let host = json!({"metadata": {}, "spec": {}, "status": {"health": health}});
+            let host =
+                json!({"metadata": {}, "spec": {}, "status": {"hostname": name, "health": health}});
             (name.parse().unwrap(), serde_json::from_value(host).unwrap())
         };
         let hosts: BTreeMap<HostName, PveHost> = [host("n1", 1), host("n2", 2)].into();
         for (connected, expected) in [("n1", "n1"), ("n1 n2", "n2"), ("", "n2")] {
-            let mut observed = ObservedCluster::default();
-            for name in hosts.keys() {
-                let connected = connected.contains(name.as_str());
-                observed.hosts.insert(name.clone(), HostView { connected, ..HostView::default() });
-            }
+            let reports =
+                hosts.iter().map(|(name, it)| (name, it, connected.contains(name.as_str())));
+            let observed = observed_with_unreadable(reports, &[], "", jiff::Timestamp::UNIX_EPOCH);
             let report = EditReport::newest(&observed, hosts.iter(), std::iter::empty());
             assert_eq!(report.config_before_manual_edit(), Some(expected));
             assert_eq!(report.edits()[0].undo, "run `pvecmctl manual-edit revert`");

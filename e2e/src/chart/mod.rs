@@ -99,7 +99,8 @@ pub fn made() -> Result<Vec<(PathBuf, String)>> {
         let text = text.replace("managed-by: Helm", "managed-by: kustomize");
         Ok((manifests().join(path), text))
     };
-    let mut files: Vec<_> = GENERATED.iter().map(file).chain([argo_cd_values()]).collect::<Result<_>>()?;
+    let mut files: Vec<_> =
+        GENERATED.iter().map(file).chain([argo_cd_values()]).collect::<Result<_>>()?;
     files.extend(components_of_examples()?);
     Ok(files)
 }

@@ -13,7 +13,8 @@ use pvecm_e2e::{Host, Lab, Options, ha, wait_until};
 use self::administrator::{printed_command, types};
 use crate::health::{boot, crash};
 use crate::maintenance::site::add_shared_guest;
-use crate::server::on_node::adopted;
+use crate::qdevice::takeover::set_up_as_pvecm_does;
+use crate::server::on_node::{formed, install_and_adopt};
 use crate::ssh::workstation::expect_on;
 use crate::support::{HOSTS, judge, wait_for};
 
@@ -72,9 +73,15 @@ impl Site {
         let hosts = if shape == Shape::Three { 3 } else { 2 };
         let witnesses = (shape == Shape::TwoWithQdevice).into();
         let options = Options { hosts, witnesses, ..Options::scenario(&name) };
-        let lab = adopted(options, &HOSTS[..hosts.into()])?;
+        let lab = formed(options, &HOSTS[..hosts.into()])?;
         let n1 = lab.host("n1")?;
-        if shape == Shape::TwoWithQdevice {
+        // One of the two QDevices is from `pvecm qdevice setup`, and its witness has no agent.
+        if shape == Shape::TwoWithQdevice && !has_ha {
+            set_up_as_pvecm_does(&lab, 5403, "      tls: on\n")?;
+        }
+        let adoption = install_and_adopt(&n1)?;
+        ensure!(adoption.contains(": Ready"), "{adoption}");
+        if shape == Shape::TwoWithQdevice && has_ha {
             allow_login(&n1, &lab.host("w1")?)?;
             expect_on(&n1, "qdevice add root@w1 --yes", 0, &["Ready"])?;
         }

@@ -4,7 +4,7 @@
 mod dead_nodes;
 pub(crate) mod external;
 mod lost_quorum;
-mod takeover;
+pub mod takeover;
 
 use std::time::{Duration, Instant};
 

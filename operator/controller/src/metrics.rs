@@ -378,7 +378,9 @@ impl Gauges {
                 (&gauges.copy_rehearsed, figures.of_hosts.copy_rehearsed),
             ];
             for (family, value) in optional {
-                value.into_iter().for_each(|value| set(family, value));
+                if let Some(value) = value {
+                    set(family, value);
+                }
             }
             for (condition, value) in &figures.conditions {
                 let ClusterLabels { namespace, name } = of.clone();

@@ -289,7 +289,7 @@ fn the_first_precondition_of_corosync_qdevice_that_fails_is_the_cause() {
 
 #[test]
 fn the_directory_that_a_removal_leaves_for_ha_is_no_leftover() {
-    let mut cluster = Cluster::new(3);
+    let mut cluster = Cluster::running(3);
     let removed = serde_json::json!({"name": "n9", "nodeId": 9});
     for view in cluster.observed.hosts.values_mut() {
         view.node_directories.leftover.insert("n9".parse().unwrap(), 0);

@@ -127,7 +127,7 @@ fn the_examples_values_install_the_alerts_where_prometheus_can_read_them() -> Re
 fn the_example_for_flux_builds_as_it_is_copied() -> Result<()> {
     let copy = tempfile::tempdir()?;
     let example = repository().join("manifests/examples/flux/.");
-    crate::command::run(std::process::Command::new("cp").arg("-r").arg(example).arg(copy.path()))?;
+    command::run(Command::new("cp").arg("-r").arg(example).arg(copy.path()))?;
     let root = copy.path().join("clusters/prod");
     let (_, controller) = parent_of("flux-controller").context("no controller")?;
     fs::write(root.join("flux-system/gotk-components.yaml"), controller.to_string())?;

@@ -166,7 +166,8 @@ impl<'lab> Checkout<'lab> {
     /// Runs the guide's check of a pull request with that account, and returns whether it passes.
     pub fn passes_check(&self) -> Result<bool> {
         let directory = self.directory.path().display();
-        let check = documented("pvecm plan --file")?.replace("--file pve", &format!("--file {directory}"));
+        let check =
+            documented("pvecm plan --file")?.replace("--file pve", &format!("--file {directory}"));
         let output = self.run(&format!("KUBECONFIG={directory}/viewer {check} 2>&1; echo $?"))?;
         println!("{output}");
         ensure!(!output.contains("rolebinding"), "the check advises asking for more rights");

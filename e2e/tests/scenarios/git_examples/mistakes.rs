@@ -5,7 +5,8 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
-use pvecm_e2e::{Lab, command, status, wait_until};
+use pvecm_e2e::steps::status;
+use pvecm_e2e::{Lab, command, wait_until};
 use serde_json::json;
 
 use super::checkout::Checkout;

@@ -97,7 +97,7 @@ fn the_higher_node_wins_a_split(lab: &Lab) -> Result<()> {
 }
 
 /// `net_settings` are further lines of the section `net`.
-fn set_up_as_pvecm_does(lab: &Lab, port: u16, net_settings: &str) -> Result<()> {
+pub fn set_up_as_pvecm_does(lab: &Lab, port: u16, net_settings: &str) -> Result<()> {
     let w1 = lab.host("w1")?;
     w1.sh(&format!("echo 'COROSYNC_QNETD_OPTIONS=\"-p {port}\"' >> /etc/default/corosync-qnetd"))?;
     set_up_by_hand(&w1, &lab.host("n1")?, CLUSTER)?;

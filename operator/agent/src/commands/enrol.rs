@@ -257,7 +257,7 @@ mod tests {
         for bytes in [marked.into_bytes(), wide] {
             fs::write(&path, bytes).unwrap();
             assert_eq!(shown(read(&text(&path).unwrap(), "n1", false).unwrap()), clean);
-            assert_eq!(shown(crate::api::read_bootstrap(&path).unwrap()), clean);
+            assert_eq!(shown(api::read_bootstrap(&path).unwrap()), clean);
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kube::api::ListParams;
 use kube::{Api, Client, Resource, ResourceExt as _};
 use pvecm_core::reason::Cause;
-use pvecm_crds::{PveCluster, PveHost};
+use pvecm_crds::PveHost;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -134,8 +134,8 @@ impl Prediction {
         let mut answer = of_cluster(&snapshot)?;
         answer.stop_at_later_obstacle();
         answer.stopped &= answer.reason != Cause::HostNotEnrolled.reason();
-        let PlanOutput { spec_diff, ends, .. } = with_live_hosts;
-        Ok(PlanOutput { spec_diff, ends, ..answer })
+        let PlanOutput { ends, spec_diff, .. } = with_live_hosts;
+        Ok(PlanOutput { ends, spec_diff, ..answer })
     }
 
     fn sync_hosts(&self, snapshot: &mut ClusterSnapshot, files: &Manifests) -> anyhow::Result<()> {
@@ -208,6 +208,8 @@ fn edited(host: &PveHost, stated: &Value) -> anyhow::Result<PveHost> {
 
 #[cfg(test)]
 mod tests {
+    use pvecm_crds::PveCluster;
+
     use super::*;
     use crate::fake;
 

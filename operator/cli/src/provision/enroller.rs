@@ -330,8 +330,9 @@ impl Enroller<'_> {
         let file = pvecm_crds::yaml::write(&bootstrap).map_err(anyhow::Error::new)?;
         host.session.enrol(&file, host.former_server.is_some()).await?;
         if !is_spare {
-            let warnings = lifetime_warning(name, expiry, Timestamp::now());
-            warnings.into_iter().for_each(|warning| remark(name, warning));
+            for warning in lifetime_warning(name, expiry, Timestamp::now()) {
+                remark(name, warning);
+            }
         }
         self.inventory.wait_for_agent(name.as_str(), restart).await
     }

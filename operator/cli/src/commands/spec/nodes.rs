@@ -93,6 +93,9 @@ impl Command {
                 });
                 let given = std::slice::from_ref(host);
                 let hosts = enrolment.hosts(given, Role::Member, &flags.apply, connection).await?;
+                if !flags.apply.dry_run {
+                    Box::pin(keep_certificate(&editor)).await?;
+                }
                 let losses = with_guests.then_some(accept_loss.as_slice());
                 Box::pin(add(&editor, &hosts[0], name.as_ref(), losses, flags)).await
             }
@@ -129,9 +132,6 @@ async fn add(
     // The machine replaces a dead node of its name, or is that node's old one.
     if !is_listed && absence::is_dead(host) && !flags.apply.dry_run {
         absence::withdraw(editor, host).await?;
-    }
-    if !flags.apply.dry_run {
-        Box::pin(keep_certificate(editor)).await?;
     }
     // The join of a listed host may be under way, and needs the option with which it has begun.
     let result = if is_listed && losses.is_none() {

@@ -315,7 +315,7 @@ async fn the_account_ends_with_the_pvehost_of_a_node_that_has_left() {
     let server = remembering().await;
     list_nodes(&server, 2);
     edit(&server, PROD, |it| {
-        it["status"]["nodes"] = json!([{"name": "n1", "nodeId": 1, "online": true}])
+        it["status"]["nodes"] = json!([{"name": "n1", "nodeId": 1, "online": true}]);
     });
     assert!(!owns_account(&server, operator(&server, false)).await, "its removal still runs");
     assert!(owns_account(&server, without_n3(&server)).await, "it was removed while it was off");
@@ -330,6 +330,8 @@ async fn a_cluster_that_is_dissolved_keeps_its_hosts_while_one_is_connected() {
     assert!(is_kept(&server, 0).await);
     settle(&server, without_n3(&server)).await;
     let context = without_n3(&server);
-    ["n1", "n2"].iter().for_each(|name| context.beats.forget(&HostKey::new("pve", name)));
+    for name in ["n1", "n2"] {
+        context.beats.forget(&HostKey::new("pve", name));
+    }
     assert!(!is_kept_by(&server, context, 0).await);
 }

@@ -1,6 +1,6 @@
 //! A new PveCluster on an existing cluster takes over what the hosts remember.
 
-use super::freshness::{condition, healthy, reconciled};
+use super::freshness::{condition, healthy, operator, reconciled};
 use super::*;
 
 /// A cluster without claims whose hosts remember an earlier PveCluster, and whose spec asks for a change.
@@ -103,7 +103,7 @@ async fn an_inherited_pause_outlasts_an_approved_change_and_ends_with_resume() {
     edit(&server, "pveclusters/prod", |cluster| {
         cluster["metadata"]["annotations"] = json!({"pvecm.io/resumed": "true"});
     });
-    let context = super::freshness::operator(&server, false);
+    let context = operator(&server, false);
     let seen = read(&ClusterKey::new("pve", "prod"), ReadFrom::Cache, &context).await.unwrap();
     assert_eq!(seen.state.inherited_hold, None);
 }

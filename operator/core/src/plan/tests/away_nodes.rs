@@ -201,7 +201,7 @@ fn a_node_that_has_just_gone_off_is_not_called_connected() {
     let survivor = world.host(1).clone();
     let absence = world.host(3).absence.clone();
     let ring = Some("1.10".to_owned());
-    *world.host(3) = crate::situation::observed::HostView { absence, ring, ..survivor };
+    *world.host(3) = crate::situation::observed::HostView { ring, absence, ..survivor };
     let remarks =
         crate::kinds::common::plan::baseline::away_nodes::remarks(&world.desired, &world.observed);
     assert!(remarks[0].starts_with("n3 is away"), "{remarks:?}");
