@@ -4305,9 +4305,11 @@ spec:
         type: object
         x-kubernetes-validations:
         - message: the cluster's name (`spec.clusterName`, else `metadata.name`) is
-            immutable
+            immutable, unless its hosts have another one
           rule: '(has(self.spec.clusterName) ? self.spec.clusterName : self.metadata.name)
-            == (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name)'
+            == (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name)
+            || has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c,
+            c.reason == ''ForeignCluster'')'
         - message: '`spec.clusterName` is needed where `metadata.name` has dots or
             more than 15 characters; `metadata.name` must not have more than 63 characters'
           rule: self.metadata.name.size() <= 63 && (has(self.spec.clusterName) ||
@@ -8643,6 +8645,19 @@ rules:
   - list
   - watch
 - apiGroups:
+  - ""
+  resources:
+  - serviceaccounts
+  verbs:
+  - patch
+- apiGroups:
+  - rbac.authorization.k8s.io
+  resources:
+  - roles
+  - rolebindings
+  verbs:
+  - patch
+- apiGroups:
   - events.k8s.io
   resources:
   - events
@@ -8977,6 +8992,55 @@ metadata:
     app.kubernetes.io/managed-by: kustomize
     app.kubernetes.io/name: pvecm-operator
     app.kubernetes.io/version: 0.4.0
+  name: pvecm-operator-accounts
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username.startsWith('system:serviceaccount:') &&
+      request.userInfo.username.endsWith(':pvecm-operator')
+    name: has-operator-name
+  - expression: authorizer.group('pvecm.io').resource('pveclusters').subresource('status')
+      .namespace(request.namespace).check('patch').allowed()
+    name: writes-status
+  - expression: '!authorizer.group(''admissionregistration.k8s.io'').resource(''validatingadmissionpolicybindings'')
+      .check(''delete'').allowed()'
+    name: is-not-administrator
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - serviceaccounts
+    - apiGroups:
+      - rbac.authorization.k8s.io
+      apiVersions:
+      - '*'
+      operations:
+      - UPDATE
+      resources:
+      - roles
+      - rolebindings
+  validations:
+  - expression: request.name.startsWith('pvecm-host-') && ['rules', 'subjects', 'roleRef',
+      'secrets', 'imagePullSecrets', 'automountServiceAccountToken'] .all(field, dyn(object)[?field]
+      == dyn(oldObject)[?field]) && ['labels', 'annotations', 'finalizers'] .all(field,
+      dyn(object.metadata)[?field] == dyn(oldObject.metadata)[?field]) && dyn(object.metadata).?ownerReferences.orValue([])
+      .all(owner, owner.kind == 'PveHost' && 'pvecm-host-' + owner.name == request.name)
+    message: the operator may change only whether a PveHost owns its account
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/managed-by: kustomize
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/version: 0.4.0
   name: pvecm-operator-agents
 spec:
   failurePolicy: Fail
@@ -9192,6 +9256,20 @@ spec:
   - expression: object.metadata.name + ' needs approval (kubectl pvecm approve ' +
       object.metadata.name + '), because PveCluster ' + params.metadata.name
     name: needsApproval
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/managed-by: kustomize
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/version: 0.4.0
+  name: pvecm-operator-accounts
+spec:
+  policyName: pvecm-operator-accounts
+  validationActions:
+  - Deny
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -2231,8 +2231,8 @@ spec:
         title: PveCluster
         type: object
         x-kubernetes-validations:
-        - message: the cluster's name (`spec.clusterName`, else `metadata.name`) is immutable
-          rule: '(has(self.spec.clusterName) ? self.spec.clusterName : self.metadata.name) == (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name)'
+        - message: the cluster's name (`spec.clusterName`, else `metadata.name`) is immutable, unless its hosts have another one
+          rule: '(has(self.spec.clusterName) ? self.spec.clusterName : self.metadata.name) == (has(oldSelf.spec.clusterName) ? oldSelf.spec.clusterName : oldSelf.metadata.name) || has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == ''ForeignCluster'')'
         - message: '`spec.clusterName` is needed where `metadata.name` has dots or more than 15 characters; `metadata.name` must not have more than 63 characters'
           rule: self.metadata.name.size() <= 63 && (has(self.spec.clusterName) || (self.metadata.name.size() <= 15 && !self.metadata.name.contains('.')))
     served: true

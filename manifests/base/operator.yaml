@@ -155,6 +155,12 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list, watch]
+  - apiGroups: [""]
+    resources: [serviceaccounts]
+    verbs: [patch]
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [roles, rolebindings]
+    verbs: [patch]
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
@@ -268,10 +274,11 @@ spec:
       nodeSelector:
         kubernetes.io/arch: amd64
       securityContext:
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       containers:
       - name: operator
         image: "pvecm-operator:0.4.0"
@@ -305,6 +312,55 @@ spec:
           requests:
             cpu: 20m
             memory: 32Mi
+---
+# Source: pvecm-operator/templates/accounts.yaml
+# The operator decides whether a host's account is deleted with its PveHost. RBAC cannot limit it to the
+# names of those accounts, or to one field.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: pvecm-operator-accounts
+  labels:
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/managed-by: kustomize
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [""]
+      apiVersions: ["*"]
+      operations: [UPDATE]
+      resources: [serviceaccounts]
+    - apiGroups: [rbac.authorization.k8s.io]
+      apiVersions: ["*"]
+      operations: [UPDATE]
+      resources: [roles, rolebindings]
+  matchConditions:
+  - name: has-operator-name
+    expression: >-
+      request.userInfo.username.startsWith('system:serviceaccount:') &&
+      request.userInfo.username.endsWith(':pvecm-operator')
+  - name: writes-status
+    expression: >-
+      authorizer.group('pvecm.io').resource('pveclusters').subresource('status')
+      .namespace(request.namespace).check('patch').allowed()
+  - name: is-not-administrator
+    expression: >-
+      !authorizer.group('admissionregistration.k8s.io').resource('validatingadmissionpolicybindings')
+      .check('delete').allowed()
+  validations:
+  - expression: >-
+      request.name.startsWith('pvecm-host-') &&
+      ['rules', 'subjects', 'roleRef', 'secrets', 'imagePullSecrets', 'automountServiceAccountToken']
+      .all(field, dyn(object)[?field] == dyn(oldObject)[?field]) &&
+      ['labels', 'annotations', 'finalizers']
+      .all(field, dyn(object.metadata)[?field] == dyn(oldObject.metadata)[?field]) &&
+      dyn(object.metadata).?ownerReferences.orValue([])
+      .all(owner, owner.kind == 'PveHost' && 'pvecm-host-' + owner.name == request.name)
+    reason: Forbidden
+    message: the operator may change only whether a PveHost owns its account
 ---
 # Source: pvecm-operator/templates/agents.yaml
 # The second restriction on the accounts of hosts, after the Role that enrolment creates. Whatever
@@ -562,6 +618,20 @@ spec:
       !has(a.editHost) || has(a.editHost.edit.addAddress))))
     reason: Forbidden
     messageExpression: variables.needsApproval + ' has a host whose address or name it would replace'
+---
+# Source: pvecm-operator/templates/accounts.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pvecm-operator-accounts
+  labels:
+    app.kubernetes.io/name: pvecm-operator
+    app.kubernetes.io/instance: pvecm-operator
+    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/managed-by: kustomize
+spec:
+  policyName: pvecm-operator-accounts
+  validationActions: [Deny]
 ---
 # Source: pvecm-operator/templates/agents.yaml
 apiVersion: admissionregistration.k8s.io/v1
