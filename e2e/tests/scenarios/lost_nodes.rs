@@ -77,6 +77,7 @@ impl Site {
         let n1 = lab.host("n1")?;
         // One of the two QDevices is from `pvecm qdevice setup`, and its witness has no agent.
         if shape == Shape::TwoWithQdevice && !has_ha {
+            lab.install_qdevice_packages()?;
             set_up_as_pvecm_does(&lab, 5403, "      tls: on\n")?;
         }
         let adoption = install_and_adopt(&n1)?;
@@ -167,7 +168,7 @@ impl Site {
             self.reinstall(&n1)?;
         }
         let command = wait_until(SOON, "`status` to print a command", || {
-            printed_command(&n1).ok().flatten().ok_or_else(|| "none yet".to_owned())
+            printed_command(&n1, last).ok().flatten().ok_or_else(|| "none yet".to_owned())
         })?;
         let reply = |question: &str| {
             if question.contains("What has happened") {

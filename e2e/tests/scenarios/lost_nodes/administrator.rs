@@ -53,14 +53,15 @@ fn is_question(text: &str) -> bool {
     text.ends_with("]: ") || text.ends_with("])? ") || asks_for_name
 }
 
-/// The first command of ours in the next step of a problem. `status` lists none in the first seconds.
-pub fn printed_command(host: &Host<'_>) -> Result<Option<String>> {
+/// The first command of ours in the next step of a node's problem. `status` lists none in the first seconds.
+pub fn printed_command(host: &Host<'_>, node: &str) -> Result<Option<String>> {
     let status = host.sh("pvecmctl status || true")?;
     let text = status.split_whitespace().collect::<Vec<_>>().join(" ");
     let problems = text.split("Risks (").next().unwrap_or_default();
     let next = problems.split_once("Next: ").unwrap_or_default().1;
     let command = next.split('`').skip(1).step_by(2).find(|it| it.starts_with("pvecmctl"));
-    let has_problem = status.lines().next().is_some_and(|verdict| verdict.contains(", n"));
+    let has_problem =
+        status.lines().next().is_some_and(|verdict| verdict.contains(&format!(", {node} is ")));
     let command = command.filter(|_| has_problem).map(str::to_owned);
     if command.is_some() {
         println!("$ pvecmctl status\n{status}");

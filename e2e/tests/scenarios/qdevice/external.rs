@@ -24,7 +24,8 @@ pub(crate) const NODE_STORE: &str = "/etc/corosync/qdevice/net/nssdb";
 /// agent. `node` lends its tools, and keeps nothing.
 pub(super) fn set_up_by_hand(witness: &Host<'_>, node: &Host<'_>, cluster: &str) -> Result<()> {
     witness.sh(&format!(
-        "systemctl disable --now pvecm-agent corosync-qnetd; rm -rf {QNETD_STORE}
+        "systemctl disable --now pvecm-agent || true
+         systemctl disable --now corosync-qnetd; rm -rf {QNETD_STORE}
          corosync-qnetd-certutil -i -G; chgrp -R coroqnetd {QNETD_STORE}
          systemctl enable --now corosync-qnetd"
     ))?;

@@ -6,7 +6,7 @@ use anyhow::{Context as _, ensure};
 use tokio::process::Command;
 
 use super::{progress, remark};
-use crate::output::note;
+use crate::output::{note, waiting_for};
 use crate::provision::ssh::{Facts, Session};
 
 /// Prints the package that is installed on this machine.
@@ -24,7 +24,7 @@ pub async fn copy_to(nodes: Vec<&mut Session>) {
     if nodes.is_empty() {
         return;
     }
-    let package = match repack().await {
+    let package = match waiting_for("the server's package to be packed", repack()).await {
         Ok(package) => package,
         Err(error) => {
             return note(format!("cannot copy the server's package: {error:#}; {RETRY}"));

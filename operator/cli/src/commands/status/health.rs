@@ -136,7 +136,8 @@ impl Health {
         match ready.reason.as_str() {
             reason::FAILED => Self::new(Level::Critical, "Change failed"),
             // This reason also covers a cluster that has quorum but lacks a node.
-            code if code == Cause::NotQuorate.reason() && !offline.is_empty() => {
+            // Without quorum, the nodes that run are not listed as online either.
+            code if code == Cause::NotQuorate.reason() && has_quorum && !offline.is_empty() => {
                 warning(format!("Degraded ({offline} offline)"))
             }
             code if code == Cause::NotQuorate.reason() && has_quorum => {
