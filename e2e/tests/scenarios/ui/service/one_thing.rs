@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use pvecm_e2e::network::Network::Net1;
 
 use super::site::{SOON, Site};
-use crate::support::wait_for;
+use crate::support::{HOSTS, wait_for};
 
 const CONFIGURATION: &str = "/etc/pve/nodes/n2/qemu-server/101.conf";
 const SPEC: &str = "kubectl get pvecluster -o jsonpath='{.items[0].spec}'";
@@ -75,7 +75,10 @@ fn typo_in_a_storage(site: &mut Site) -> Result<()> {
         r"printf '\ndir: nas\n\tpath /mnt/nas\n\tcontent images\n\tshared 1\n' >> /etc/pve/storage.cfg
           printf 'name: shop\nonboot: 1\nscsi0: nas:102/vm-102-disk-0.raw\n' > /etc/pve/qemu-server/102.conf",
     )?;
-    wait_for(&site.lab, "n1", "pvecmctl files log /etc/pve/storage.cfg | grep created")?;
+    // A history may miss a version that lasts less than two seconds.
+    for host in HOSTS {
+        wait_for(&site.lab, host, "pvecm-agent files log /etc/pve/storage.cfg | grep created")?;
+    }
     site.server(
         "sed 's/^dir: nas/dir: nsa/' /etc/pve/storage.cfg > new && cp new /etc/pve/storage.cfg",
     )?;
