@@ -49,6 +49,9 @@ run_migrate() {
     fi
     begin_task qmigrate vzmigrate
     mapfile -t volumes < <(list_volumes)
+    for moved in "${volumes[@]}"; do
+        if is_destroyed "$moved"; then fail "Problem found while scanning volumes - can't migrate VM - check log"; fi
+    done
     on_node "$target" "${0##*/}" receive "$id" "${volumes[@]}"
     set_lock migrate
     if [[ -n $was_running ]]; then

@@ -61,12 +61,18 @@ allocate_volume() {
     printf -v "$1" %s "$2:$name"
 }
 
+is_destroyed() {
+    local file
+    volume_path file "$1"
+    [[ ! -e $file && -e $DESTROYED/${1//\//_} ]]
+}
+
 # Scenarios write guests' files by hand, and nodes share no storage. So only a destroyed volume counts as missing.
 require_volume() {
     local file
     volume_path file "$1"
     [[ ! -e $file ]] || return 0
-    [[ ! -e $DESTROYED/${1//\//_} ]] || fail "volume '$1' does not exist"
+    ! is_destroyed "$1" || fail "volume '$1' does not exist"
     create_volume "$1" 1G
 }
 

@@ -24,6 +24,7 @@ const ON_SHARED_STORAGE: u32 = 100;
 const ON_LOCAL_DISK: u32 = 101;
 const STOPPED: u32 = 102;
 const UNDER_HA: u32 = 103;
+const WITHOUT_DISK: u32 = 199;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Shape {
@@ -60,6 +61,44 @@ table! {
     three_nodes_with_ha: Three, true;
 }
 
+#[test]
+#[ignore = "runs with cargo xtask test --all"]
+fn a_failed_removal_loses_no_rule_and_an_interrupted_one_goes_on() -> Result<()> {
+    const RULES: &str = "grep . /etc/pve/ha/rules.cfg";
+    let site = Site::named("lost-halfway", Shape::Three, true)?;
+    site.add_guests()?;
+    site.give_last_node_the_guests()?;
+    let (n1, n3) = (site.lab.host("n1")?, site.lab.host("n3")?);
+    let rules = n1.sh(RULES)?;
+    // Deleting an unused disk destroys its volume. The configuration then names that volume again.
+    n3.sh(&format!(
+        "id={WITHOUT_DISK}; file=/etc/pve/qemu-server/$id.conf; qm create $id --scsi0 local:1
+         qm set $id --delete net0; cp $file saved; qm set $id --delete scsi0; qm set $id --delete unused0
+         cp saved $file"
+    ))?;
+    wait_for(&site.lab, "n1", &format!("pvecmctl node remove n3 --dry-run | grep {WITHOUT_DISK}"))?;
+    expect_on(&n1, "node remove n3 --yes", 1, &["cannot be emptied"])?;
+    wait_for(
+        &site.lab,
+        "n1",
+        "pvecmctl status | grep ': Ready' && ! pvecmctl status | grep Maintenance",
+    )?;
+    ensure!(n1.sh(RULES)? == rules, "the rule has not returned");
+    ensure!(site.running_on("n3")? == "100 101 103", "the guests have not returned");
+
+    n3.sh(&format!("rm /etc/pve/qemu-server/{WITHOUT_DISK}.conf"))?;
+    wait_for(
+        &site.lab,
+        "n1",
+        &format!("! pvecmctl node remove n3 --dry-run | grep {WITHOUT_DISK}"),
+    )?;
+    n1.sh("pvecmctl node remove n3 --yes > removal 2>&1 &
+           timeout 60 sh -c 'until grep -q migrating removal; do sleep 0.1; done'; kill $!")?;
+    wait_for(&site.lab, "n1", "pvecmctl status | grep 'n3, Granted'")?;
+    site.remove_alive()?;
+    site.check(Event::RemovedAlive)
+}
+
 /// A cluster with the server on n1.
 struct Site {
     lab: Lab,
@@ -69,10 +108,13 @@ struct Site {
 
 impl Site {
     fn new(shape: Shape, has_ha: bool) -> Result<Self> {
-        let name = format!("lost-{}{}", shape as u8, u8::from(has_ha));
+        Self::named(&format!("lost-{}{}", shape as u8, u8::from(has_ha)), shape, has_ha)
+    }
+
+    fn named(name: &str, shape: Shape, has_ha: bool) -> Result<Self> {
         let hosts = if shape == Shape::Three { 3 } else { 2 };
         let witnesses = (shape == Shape::TwoWithQdevice).into();
-        let options = Options { hosts, witnesses, ..Options::scenario(&name) };
+        let options = Options { hosts, witnesses, ..Options::scenario(name) };
         let lab = formed(options, &HOSTS[..hosts.into()])?;
         let n1 = lab.host("n1")?;
         // One of the two QDevices is from `pvecm qdevice setup`, and its witness has no agent.

@@ -90,6 +90,7 @@ impl RealDisk {
             | DiskFile::CopySettings
             | DiskFile::HistorySettings
             | DiskFile::ClusterMemory
+            | DiskFile::HaRules
             | DiskFile::Noout
             | DiskFile::KeptOff
             | DiskFile::Protections => 0o600,

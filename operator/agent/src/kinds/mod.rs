@@ -6,6 +6,7 @@ pub mod datacenter;
 pub mod detach;
 pub mod form;
 pub mod ha;
+pub mod ha_rules;
 pub mod join;
 pub mod pmxcfs;
 pub mod qdevice;

@@ -27,6 +27,8 @@ pub enum DiskFile {
     HistorySettings,
     /// /var/lib/pvecm-agent/memory.json, mode 0600: what a later PveCluster takes over.
     ClusterMemory,
+    /// /var/lib/pvecm-agent/ha-rules.json, mode 0600: HA's rules and groups before this node left them.
+    HaRules,
     /// /var/lib/pvecm-agent/noout.json, mode 0600: the OSDs on which the agent has set `noout`.
     Noout,
     /// /var/lib/pvecm-agent/kept-off.json, mode 0600: the guests whose `onboot` the agent has switched off.
@@ -48,6 +50,7 @@ impl DiskFile {
             Self::CopySettings => "/var/lib/pvecm-agent/outside-copy.json",
             Self::HistorySettings => "/var/lib/pvecm-agent/history.json",
             Self::ClusterMemory => "/var/lib/pvecm-agent/memory.json",
+            Self::HaRules => "/var/lib/pvecm-agent/ha-rules.json",
             Self::Noout => "/var/lib/pvecm-agent/noout.json",
             Self::KeptOff => "/var/lib/pvecm-agent/kept-off.json",
             Self::Protections => "/var/lib/pvecm-agent/protections.json",

@@ -98,6 +98,30 @@ pub fn apply(
     Ok(kept.map(|(_, line)| line).collect())
 }
 
+/// Takes [`apply`] back: each entry that names the node in `before` is again as it was there. Other edits
+/// of `text` stay.
+pub fn undo(kind: ReferenceKind, text: &str, node: &str, before: &str) -> String {
+    let edited: BTreeSet<String> =
+        references(kind, before, node).into_iter().map(|it| it.name).collect();
+    let former = |name: &str| -> String {
+        let own = lines_by_section(before).filter(|(section, _)| *section == name);
+        own.map(|(_, line)| line).collect::<String>().trim_end().to_owned() + "\n\n"
+    };
+    let mut missing = edited.clone();
+    let mut restored = String::new();
+    for (section, line) in lines_by_section(text) {
+        if missing.remove(section) {
+            restored += &former(section);
+        } else if !edited.contains(section) {
+            restored += line;
+        }
+    }
+    for name in missing {
+        restored = format!("{}\n\n{}", restored.trim_end(), former(&name));
+    }
+    restored.trim_start().to_owned()
+}
+
 /// Whether the guest of a replication job is on one remaining node, and its target is another.
 fn has_other_ends(text: &str, job: &str, node: &str, owners: &BTreeMap<u32, String>) -> bool {
     let target = sections(text).find(|it| it.name == job).and_then(|it| it.value("target"));
@@ -191,5 +215,18 @@ mod tests {
         assert_eq!(ha_states(&meanwhile), ignored);
         let after = with_ha_states(&meanwhile, &before);
         assert_eq!(after, resources.replace("100\n", "100\n\tstate started\n"));
+    }
+
+    #[test]
+    fn an_undo_brings_the_rules_of_the_node_back_and_keeps_other_edits() {
+        let rule =
+            |name, nodes| format!("node-affinity: {name}\n\tnodes {nodes}\n\tresources vm:1\n\n");
+        let before = rule("both", "n1,n2:2") + &rule("other", "n1") + &rule("only", "n2");
+        let left = apply(ReferenceKind::HaRule, &before, "n2", &BTreeMap::new()).unwrap();
+        assert!(!left.contains("n2"), "{left}");
+        let edited = left.replace("other", "renamed");
+        let restored = undo(ReferenceKind::HaRule, &edited, "n2", &before);
+        assert_eq!(restored, before.replace("other", "renamed"));
+        assert_eq!(undo(ReferenceKind::HaRule, &restored, "n2", &before), restored);
     }
 }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use super::maintenance::MaintenanceState;
 use super::maintenance::permit::Judge;
 use super::maintenance::run::Run;
 use super::maintenance::{Maintenance, Permission, Standing};
@@ -131,6 +130,7 @@ impl ManagedCluster {
             standing,
             observed: &self.observed,
             open_change: self.open.as_ref().map(|change| change.name.as_str()),
+            desired: self.desired(),
             awaits_heartbeats: self.awaits_heartbeats,
             now_secs,
         }
@@ -149,14 +149,9 @@ impl ManagedCluster {
         ))
     }
 
-    /// The node whose maintenance holds back new changes. The return of a node that has left the spec is
-    /// not waited for, because it would keep the node from being removed.
+    /// The node whose maintenance holds back new changes.
     pub(crate) fn maintained_node(&self) -> Option<&str> {
-        let node = self.maintenance.holding_node(self.open.is_some())?;
-        let permission = self.maintenance.permission.as_ref();
-        let is_returning = permission.is_some_and(|it| it.state == MaintenanceState::Returning);
-        let has_left = |spec: &DesiredCluster| spec.nodes.iter().all(|it| it.name.as_str() != node);
-        (!(is_returning && self.desired().is_some_and(has_left))).then_some(node)
+        self.maintenance.holding_node(self.open.is_some())
     }
 
     /// Takes over the planner's result of an earlier state if its inputs were the same.

@@ -12,7 +12,6 @@ use jiff::Zoned;
 use jiff::civil::Time;
 use jiff::tz::TimeZone;
 use pvecm_core::ids::NodeName;
-use pvecm_core::pve::chores::HA_PLACEMENT;
 use pvecm_core::pve::node_settings::SettingKind;
 use pvecm_core::pve::references::ReferenceKind;
 use pvecm_core::rollout::maintenance::orders::{Action, Findings, Order, OrderResult, OrderState};
@@ -23,6 +22,7 @@ use self::programs::Programs;
 use crate::adapters::{KILLED, OrderFiles, replace_file};
 use crate::host::ceph::query;
 use crate::host::maintenance::{guest, obstacles, recovery};
+use crate::kinds::ha_rules;
 use crate::kinds::remove::do_chores;
 use crate::ports::Host;
 
@@ -70,8 +70,11 @@ async fn perform(
         }
         Action::Download => apt::download(programs)?,
         Action::Install => apt::install(programs, findings)?,
-        Action::LeaveRules => return do_chores(host, &order.node, &HA_PLACEMENT).await,
-        Action::LeaveSettings => return do_chores(host, &order.node, &ReferenceKind::ALL).await,
+        Action::LeaveRules => return ha_rules::leave(host, &order.node).await,
+        Action::LeaveSettings => {
+            do_chores(host, &order.node, &ReferenceKind::ALL).await?;
+            return Ok(ha_rules::forget(host)?);
+        }
         Action::Reboot => return programs.run("systemctl", &["reboot"]).map(drop),
         Action::Migrate | Action::MigrateWithDisks | Action::Start => {
             return handle_guest(host, order, programs);

@@ -13,6 +13,7 @@ use crate::host::ceph::noout::{self, Goal};
 use crate::host::ceph::query::{self, CephError};
 use crate::host::job::Job;
 use crate::host::maintenance::{obstacles, orders};
+use crate::kinds::ha_rules;
 use crate::ports::{Host, Source};
 
 /// The pause between two rounds while the operator waits for an answer, the same with Ceph, and otherwise.
@@ -139,7 +140,7 @@ impl MaintenanceWork {
 
 /// Ceph is asked last, because the administrator may overrule its objection.
 async fn round(host: Host, request: Request, goal: Goal) -> Round {
-    let mut own = request.task.and_then(|task| obstacle(&host, task, request.is_paused));
+    let mut own = prepare(&host, request).await;
     let is_ready = own.is_none();
     if is_ready && let Some(task) = request.task {
         own = tell_ha(&host, task);
@@ -167,6 +168,25 @@ async fn round(host: Host, request: Request, goal: Goal) -> Round {
         answer
     });
     Round { request, answer, ceph, running_guests: host.guests.running_guests(), ended: None }
+}
+
+/// Returns what keeps the node from its task, apart from HA's daemons and Ceph.
+async fn prepare(host: &Host, request: Request) -> Option<String> {
+    if let Some(why) = obstacle(host, request.task?, request.is_paused) {
+        return Some(why);
+    }
+    let error = settle_ha_rules(host, request).await.err()?;
+    Some(format!("{} cannot restore the HA rules that name it: {error:#}", host.machine.hostname()))
+}
+
+/// A node whose removal was given up gets its rules back. Those of an earlier maintenance are outdated.
+async fn settle_ha_rules(host: &Host, request: Request) -> anyhow::Result<()> {
+    if request.is_return() {
+        ha_rules::restore(host).await?;
+    } else if request.task == Some(MaintenanceTask::Check) {
+        ha_rules::forget(host)?;
+    }
+    Ok(())
 }
 
 /// The daemons are reported only with their flags in order, so no maintenance ends with a flag left.

@@ -172,9 +172,12 @@ impl Gate {
         let is_gone = |cluster: &PveCluster| !cluster.maintenance().is_some_and(is_answer);
         wait::until("the end of the request", self.timeout, || self.editor.cluster(), is_gone)
             .await?;
-        let verdict =
-            if self.options.is_leaving { "cannot be emptied" } else { "must not go down" };
-        refuse!("{node} {verdict}: {why}{way_out}")
+        if self.options.is_leaving {
+            refuse!(
+                "{node} cannot be emptied: {why}. It stays a member, and gets its guests and its HA rules back{way_out}"
+            );
+        }
+        refuse!("{node} must not go down: {why}{way_out}")
     }
 
     /// Moves all guests off a node that is to leave, and takes it out of rules, storages and jobs.
@@ -182,8 +185,8 @@ impl Gate {
         let cluster = self.cluster().await?;
         open_run::require_no_run(&cluster)?;
         interruption::leaves(format!(
-            "the guests go on leaving {node}, which stays a member. Repeat the command to remove it, \
-             or end this with `{}`",
+            "{node} goes on leaving its guests, rules, storages and jobs, but stays a member. Repeat the \
+             command to remove it, or end this with `{}`",
             self.end_command()
         ));
         let annotations = cluster.annotations();

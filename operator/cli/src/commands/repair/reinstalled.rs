@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use pvecm_core::ids::NodeName;
+use pvecm_core::pve::guest_needs::NeedKind;
 use pvecm_crds::PveHost;
 
 use crate::commands::host::upgrade::log_in;
@@ -121,6 +122,7 @@ pub async fn offer_start(editor: &Editor, node: &str, is_agreed: bool) -> anyhow
         off.map(|guest| guest.id).collect()
     };
     let snapshot = editor.snapshot().await?;
+    name_local_disks(&snapshot, node)?;
     let guests = off(&snapshot);
     let host = snapshot.hosts.values().find(|host| node_name(host) == node);
     let Some(host) = host.filter(|_| !guests.is_empty()) else { return Ok(()) };
@@ -140,6 +142,21 @@ pub async fn offer_start(editor: &Editor, node: &str, is_agreed: bool) -> anyhow
         refuse!("{node} has not started {}; read its task log", table.named(&left));
     }
     output::say(format!("{node} runs {} again", table.named(&guests)))
+}
+
+fn name_local_disks(snapshot: &ClusterSnapshot, node: &str) -> anyhow::Result<()> {
+    let table = snapshot.guest_table();
+    let guests = table.guests_of(node).unwrap_or_default();
+    let local = guests.iter().filter(|guest| guest.has_need(NeedKind::LocalDisk));
+    let local: BTreeSet<u32> = local.map(|guest| guest.id).collect();
+    if local.is_empty() {
+        return Ok(());
+    }
+    output::say(format!(
+        "The disks of {} were on a local storage of {node}. Restore a guest from its backup if the \
+         reinstallation has erased them.",
+        table.named(&local)
+    ))
 }
 
 async fn open(host: &PveHost) -> anyhow::Result<Session> {

@@ -131,7 +131,10 @@ async fn empty(
         no_noout: true,
         ..Options::default()
     };
-    let preparation = preparation(snapshot, &args.node, options, &flags);
+    let mut preparation = preparation(snapshot, &args.node, options, &flags);
+    if snapshot.cluster.maintenance_request() == Some(&args.node) {
+        preparation.steps.push(format!("end the maintenance of {}", args.node));
+    }
     if flags.is_agreed() && preparation.steps.is_empty() && preparation.obstacles.is_empty() {
         return Ok(None);
     }

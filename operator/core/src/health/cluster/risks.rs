@@ -100,7 +100,7 @@ fn votes(cluster: &Cluster<'_>, config: &Config) -> Option<Problem> {
             );
         return Some(problem);
     }
-    (quorum.device.is_none() && sum.is_multiple_of(2)).then(|| {
+    (quorum.device.is_none() && sum.is_multiple_of(2) && config.nodes.len() > 1).then(|| {
         let failure = if sum == 2 { "The loss of one node" } else { "A split into equal halves" };
         risk(Code::NoMargin, format!("The cluster has {sum} votes and no QDevice"))
             .because(format!("{failure} leaves no node with quorum."))

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::world::World;
 use crate::reason::{Cause, Means, Obstacle, Reason, is_hold};
 use crate::rollout::maintenance::moves::GuestWork;
-use crate::rollout::maintenance::{MaintenanceState, Permission};
+use crate::rollout::maintenance::{MaintenanceState, Member, Permission, Standing};
 use crate::rollout::{Effect, ManagedCluster, NextStep};
 
 #[test]
@@ -33,8 +33,8 @@ fn a_postponed_step_names_its_cause() {
 }
 
 #[test]
-fn the_return_of_a_node_that_has_left_the_spec_holds_back_no_change() {
-    let is_held = |node: &str| {
+fn the_maintenance_of_a_member_that_has_left_the_spec_ends_without_its_return() {
+    let goes_on = |node: &str| {
         let mut state = ManagedCluster::for_preview(World::new(3).situation());
         state.maintenance.permission = Some(Permission {
             node: node.to_owned(),
@@ -45,7 +45,9 @@ fn the_return_of_a_node_that_has_left_the_spec_holds_back_no_change() {
             is_stuck: false,
             guests: GuestWork::default(),
         });
-        state.decide().reason() == Cause::NodeInMaintenance.page()
+        let offline = Member { name: node.to_owned(), ..Member::default() };
+        let standing = Standing { members: vec![offline], ..Standing::default() };
+        state.next_permission(&standing, 0).is_some()
     };
-    assert_eq!(["n3", "n4"].map(is_held), [true, false]);
+    assert_eq!(["n3", "n4"].map(goes_on), [true, false]);
 }

@@ -15,6 +15,7 @@ use super::placement::{Placement, Placer};
 use super::request::Maintenance;
 use super::standing::{Objection, Standing};
 use crate::pve::ha::DisarmObstacle;
+use crate::situation::desired::DesiredCluster;
 use crate::situation::observed::ObservedCluster;
 
 /// After this time, the problems of a node that has not returned are notified.
@@ -29,6 +30,8 @@ pub(in crate::rollout) struct Judge<'a> {
     pub observed: &'a ObservedCluster,
     /// The name of the change that has not ended.
     pub open_change: Option<&'a str>,
+    /// `None` if the spec is invalid.
+    pub desired: Option<&'a DesiredCluster>,
     pub awaits_heartbeats: bool,
     pub now_secs: i64,
 }
@@ -322,12 +325,16 @@ impl Judge<'_> {
         })
     }
 
-    /// Orders the guests home, and ends when everything is back. A node that has left, or is declared
-    /// absent, is not waited for.
+    /// Orders the guests home, and ends when everything is back. A node that has left the cluster or the
+    /// spec, or is declared absent, is not waited for.
     fn bring_home(&self, held: &mut Permission) -> Result<(), Hold> {
         let Maintenance { comeback, answer, nodes, .. } = self.maintenance;
         let member = self.standing.member(&held.node).filter(|node| !node.is_declared_absent);
-        let Some(node) = member else { return Ok(()) };
+        let is_listed =
+            |spec: &DesiredCluster| spec.nodes.iter().any(|it| it.name.as_str() == held.node);
+        let Some(node) = member.filter(|_| self.desired.is_none_or(is_listed)) else {
+            return Ok(());
+        };
         let pending = |why: Option<String>| why.map_or(Ok(()), |why| Err(Hold::Pending(why)));
         pending(self.standing.fault_of(node))?;
         if self.is_up() {

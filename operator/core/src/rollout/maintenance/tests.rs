@@ -56,6 +56,7 @@ impl Case {
 
     fn judge(&self) -> Judge<'_> {
         Judge {
+            desired: None,
             maintenance: &self.maintenance,
             standing: &self.standing,
             observed: &self.world.observed,

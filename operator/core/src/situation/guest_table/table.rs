@@ -143,7 +143,7 @@ impl<'a> Guest<'a> {
         self.siblings.containers.contains(&self.id)
     }
 
-    pub(crate) fn has_need(&self, kind: NeedKind) -> bool {
+    pub fn has_need(&self, kind: NeedKind) -> bool {
         self.needs().any(|need| need.kind == kind)
     }
 
