@@ -185,6 +185,11 @@ pub fn accept_replacement(
     let corosync = observed.corosync.as_ref().ok_or(CheckFailure::CorosyncNotRunning)?;
     let (seen, unseen): (Vec<_>, Vec<_>) =
         nodes.partition(|node| corosync.local == Some(node.id) || corosync.sees(node.id));
+    // A recovery of quorum has taken the node out of the nodelist, and left its directory.
+    let mut unlisted = observed.node_directories.leftover.keys();
+    if unlisted.any(|name| name.as_str().eq_ignore_ascii_case(replaced.as_str())) {
+        return Ok(());
+    }
     // A node's name can differ from its PveHost's, so any node that is off could be this host.
     let is_named =
         seen.iter().any(|node| node.name.as_str().eq_ignore_ascii_case(replaced.as_str()));
