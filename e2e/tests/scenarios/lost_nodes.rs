@@ -68,7 +68,8 @@ fn a_failed_removal_loses_no_rule_and_an_interrupted_one_goes_on() -> Result<()>
     let site = Site::named("lost-halfway", Shape::Three, true)?;
     site.add_guests()?;
     site.give_last_node_the_guests()?;
-    let (n1, n3) = (site.lab.host("n1")?, site.lab.host("n3")?);
+    let n1 = site.lab.host("n1")?;
+    let n3 = site.lab.host("n3")?;
     let rules = n1.sh(RULES)?;
     // Deleting an unused disk destroys its volume. The configuration then names that volume again.
     n3.sh(&format!(

@@ -339,6 +339,8 @@ fn an_invalid_spec_is_refused_with_its_field() {
 }
 
 fn reporting(status: &Value) -> PveHost {
+    let mut status = status.clone();
+    status.as_object_mut().expect("a status").entry("hostname").or_insert("n1".into());
     serde_json::from_value(json!({
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
         "metadata": { "name": "n1" }, "spec": { "role": "Witness", "paused": true },

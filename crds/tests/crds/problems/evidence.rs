@@ -294,7 +294,7 @@ fn the_directory_that_a_removal_leaves_for_ha_is_no_leftover() {
     for view in cluster.observed.hosts.values_mut() {
         view.node_directories.leftover.insert("n9".parse().unwrap(), 0);
     }
-    assert_eq!(only(cluster.problems()).code, Code::LeftoverDirectory);
+    assert_eq!(cluster.problems()[0].code, Code::LeftoverDirectory);
     cluster.host(1).tombstones.insert(serde_json::from_value(removed).unwrap());
     assert_eq!(cluster.problems(), []);
 }

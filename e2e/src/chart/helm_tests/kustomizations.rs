@@ -98,7 +98,10 @@ fn the_examples_let_a_revert_through_and_keep_their_namespace() -> Result<()> {
     let pve = applications.iter().find(|it| it["metadata"]["name"] == "pve").context("no pve")?;
     ensure!(pve["spec"]["syncPolicy"]["retry"]["refresh"] == true, "{pve}");
 
-    ensure!(find(&example("flux/flux")?, "Kustomization")?["spec"]["deletionPolicy"] == "Orphan");
+    ensure!(
+        find(&example("flux/clusters/prod/pvecm")?, "Kustomization")?["spec"]["deletionPolicy"]
+            == "Orphan"
+    );
     let objects = example("flux/pve")?;
     let marks = &find(&objects, "Namespace")?["metadata"]["annotations"];
     ensure!(marks["kustomize.toolkit.fluxcd.io/prune"] == "disabled", "{marks}");
@@ -108,7 +111,7 @@ fn the_examples_let_a_revert_through_and_keep_their_namespace() -> Result<()> {
 
 #[test]
 fn the_examples_values_install_the_alerts_where_prometheus_can_read_them() -> Result<()> {
-    let flux = example("flux/flux")?;
+    let flux = example("flux/clusters/prod/pvecm")?;
     let values = tempfile::NamedTempFile::new()?;
     fs::write(&values, find(&flux, "HelmRelease")?["spec"]["values"].to_string())?;
     let values = format!("--values={}", values.path().display());

@@ -265,7 +265,7 @@ mod tests {
         assert!(refused(403, "").contains("may not read PveHost pve/n1: no; run `pvecmctl"));
         assert!(
             refused(404, "")
-                .contains("the server does not know the host pve/n1; enrol this host again")
+                .contains("the server does not know the host pve/n1; restore its PveHost")
         );
         assert!(refused(500, "").contains("unexpected response"));
     }

@@ -5,9 +5,8 @@ use std::collections::BTreeSet;
 use kube::api::ListParams;
 use kube::{Api, Client, Resource, ResourceExt as _};
 use pvecm_core::reason::Cause;
-use pvecm_crds::PveHost;
+use pvecm_crds::{PveHost, PveHostSpec};
 use serde::Serialize;
-use serde_json::{Value, json};
 
 use crate::connection::Connection;
 use crate::connection::field_owner::owner;
@@ -155,7 +154,7 @@ impl Prediction {
             } else {
                 continue;
             };
-            *host = edited(host, &file.json["spec"])?;
+            *host = edited(host, &file.value.spec)?;
         }
         Ok(())
     }
@@ -193,13 +192,19 @@ impl Prediction {
     }
 }
 
-/// A host with the fields that a file states. Those of other managers stay.
-fn edited(host: &PveHost, stated: &Value) -> anyhow::Result<PveHost> {
-    let mut spec = json!(host.spec);
-    for (field, value) in stated.as_object().into_iter().flatten() {
-        spec[field] = value.clone();
-    }
-    let edited = PveHost { spec: serde_json::from_value(spec)?, ..host.clone() };
+/// A host with the spec of a file. A sync leaves the temporary states and requests that are kept out of Git.
+fn edited(host: &PveHost, file: &PveHostSpec) -> anyhow::Result<PveHost> {
+    let present = host.spec.clone();
+    let spec = PveHostSpec {
+        paused: file.paused || present.paused,
+        absence: file.absence.clone().or(present.absence),
+        measure: present.measure,
+        test_notification: present.test_notification,
+        rehearsal: present.rehearsal,
+        ..file.clone()
+    };
+    let mut edited = PveHost { spec, ..host.clone() };
+    edited.spec.accept_losses(&present.accepted_losses);
     if edited.spec != host.spec {
         Validator::check_update(host, &edited)?;
     }
@@ -209,6 +214,7 @@ fn edited(host: &PveHost, stated: &Value) -> anyhow::Result<PveHost> {
 #[cfg(test)]
 mod tests {
     use pvecm_crds::PveCluster;
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::fake;

@@ -20,6 +20,7 @@ use crate::source::live::{ClusterSnapshot, condition, node_name};
 
 const PLANNED_WITHIN: Duration = Duration::from_secs(20);
 const RESTORED_WITHIN: Duration = Duration::from_mins(3);
+const WRITE_ATTEMPTS: u32 = 4;
 
 /// The changes in one node's history, the newest first.
 #[derive(Debug)]
@@ -111,20 +112,39 @@ pub async fn restore(editor: &Editor, id: &str) -> anyhow::Result<Verdict> {
     if user::confirm(&format!("Restore guest {guest}?"))? != Some(true) {
         refuse!("Nothing was changed.");
     }
-    let before = editor.snapshot().await?;
-    offer(&before, id)?;
-    let request = |spec: &mut PveClusterSpec| {
-        spec.enable_repairs().restore_guests.push(id.to_owned());
-        Ok(())
+    let request = async || {
+        let before = editor.snapshot().await?;
+        offer(&before, id)?;
+        let edit = |spec: &mut PveClusterSpec| {
+            spec.enable_repairs().restore_guests.push(id.to_owned());
+            Ok(())
+        };
+        output::briefly(true, editor.store(&before, edit)).await.map(|()| before)
     };
-    output::briefly(true, editor.store(&before, request)).await?;
+    let before = Box::pin(beside_other_edits(editor, request)).await?;
     let failure = Box::pin(follow(editor, &before, id)).await;
-    Box::pin(withdraw(editor, &before, id)).await?;
+    Box::pin(beside_other_edits(editor, || withdraw(editor, &before, id))).await?;
     if let Some(cause) = failure? {
         refuse!("Guest {guest} is not restored: {cause}");
     }
     output::say(format!("Guest {guest} is restored."))?;
     Ok(Verdict::Fine)
+}
+
+/// Repeats a write of the spec that has failed while another administrator wrote it.
+async fn beside_other_edits<T>(
+    editor: &Editor,
+    write: impl AsyncFn() -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let generation = async || editor.cluster().await.map(|it| it.metadata.generation);
+    for _ in 1..WRITE_ATTEMPTS {
+        let before = generation().await?;
+        let result = write().await;
+        if result.is_ok() || generation().await? == before {
+            return result;
+        }
+    }
+    write().await
 }
 
 /// Returns why the guest is not restored, if it is not.

@@ -49,6 +49,7 @@ const ARGUMENTS: &[(&str, &[&str])] = &[
     ("host enrol", &["n4", "--ssh n4"]),
     ("host remove", &["n4"]),
     ("host replace", &["n3 --because fire --timeout 0s"]),
+    ("host revoke", &["n4"]),
     ("hosts", &["", "-o wide", "-o json", "-o yaml"]),
     ("import", &["prod", "prod -o json", "prod --conf corosync.conf"]),
     ("merge-check", &["n3 prod", "n3 prod -o json"]),

@@ -34,7 +34,8 @@ pub(super) async fn update(
         return Ok(());
     }
     let owners = Vec::from_iter(host.controller_owner_ref(&()).filter(|_| is_owned));
-    let (access, namespace) = (&context.access, &key.namespace);
+    let access = &context.access;
+    let namespace = &key.namespace;
     access.replace_owners::<ServiceAccount>(namespace, &name, &owners).await?;
     access.replace_owners::<Role>(namespace, &name, &owners).await?;
     access.replace_owners::<RoleBinding>(namespace, &name, &owners).await?;

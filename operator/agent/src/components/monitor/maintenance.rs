@@ -175,18 +175,12 @@ async fn prepare(host: &Host, request: Request) -> Option<String> {
     if let Some(why) = obstacle(host, request.task?, request.is_paused) {
         return Some(why);
     }
-    let error = settle_ha_rules(host, request).await.err()?;
-    Some(format!("{} cannot restore the HA rules that name it: {error:#}", host.machine.hostname()))
-}
-
-/// A node whose removal was given up gets its rules back. Those of an earlier maintenance are outdated.
-async fn settle_ha_rules(host: &Host, request: Request) -> anyhow::Result<()> {
-    if request.is_return() {
-        ha_rules::restore(host).await?;
-    } else if request.task == Some(MaintenanceTask::Check) {
-        ha_rules::forget(host)?;
+    if !request.is_return() {
+        return None;
     }
-    Ok(())
+    // A node whose removal was given up gets its rules back before its guests.
+    let error = ha_rules::restore(host).await.err()?;
+    Some(format!("{} cannot restore the HA rules that name it: {error:#}", host.machine.hostname()))
 }
 
 /// The daemons are reported only with their flags in order, so no maintenance ends with a flag left.

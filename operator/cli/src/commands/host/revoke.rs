@@ -32,7 +32,8 @@ pub async fn run(given: &str, connection: &Connection) -> anyhow::Result<Verdict
 /// The enroller's role may write accounts, but not read them.
 async fn has_account(client: &Client, namespace: &str, host: &HostName) -> anyhow::Result<bool> {
     let accounts = Api::<ServiceAccount>::namespaced(client.clone(), namespace);
-    let (params, nothing) = (PatchParams::default().dry_run(), Patch::Merge(json!({})));
+    let params = PatchParams::default().dry_run();
+    let nothing = Patch::Merge(json!({}));
     match accounts.patch(&account_name(host), &params, &nothing).await {
         Err(kube::Error::Api(status)) if status.is_not_found() => Ok(false),
         found => found.map(|_| true).with_context(|| format!("cannot revoke the tokens of {host}")),
