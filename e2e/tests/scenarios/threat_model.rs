@@ -175,6 +175,13 @@ fn host_tokens_can_be_revoked(lab: &Lab) -> Result<()> {
     copy.wait_until_revoked()?;
     lab.enrol("n1", &["--renew"])?;
     stolen.wait_until_revoked()?;
+    // A cluster claims this host, so its account outlives the object.
+    let of_member = kubectl(lab, &create_token)?;
+    kubectl(lab, &["delete", "pvehost", "n1"])?;
+    kubectl(lab, &["wait", "--for=delete", "lease/n1", "--timeout=60s"])?;
+    crate::full_restart::ask(lab, &["host", "revoke", "n1"])?;
+    Account::with_token(lab, "member", &of_member)?.wait_until_revoked()?;
+    lab.enrol("n1", &[])?;
     let last = kubectl(lab, &create_token)?;
     kubectl(lab, &["delete", "pvehost", "n1"])?;
     kubectl(lab, &["wait", "--for=delete", "serviceaccount/pvecm-host-n1", "--timeout=60s"])?;

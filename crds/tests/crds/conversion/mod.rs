@@ -339,8 +339,6 @@ fn an_invalid_spec_is_refused_with_its_field() {
 }
 
 fn reporting(status: &Value) -> PveHost {
-    let mut status = status.clone();
-    status.as_object_mut().expect("a status").entry("hostname").or_insert("n1".into());
     serde_json::from_value(json!({
         "apiVersion": "pvecm.io/v1alpha1", "kind": "PveHost",
         "metadata": { "name": "n1" }, "spec": { "role": "Witness", "paused": true },
@@ -452,6 +450,7 @@ fn the_write_of_an_unfinished_change_is_not_drift() {
         open.status.as_mut().expect("a status").outcome = outcome;
         let digest = Digest::of(current.as_bytes()).to_string();
         let report = reporting(&json!({
+            "hostname": "n1",
             "cluster": { "name": "prod", "uid": "u1" },
             "files": { "pmxcfs": { "version": 7, "digest": digest, "text": current } },
             "quorum": { "quorate": true, "expectedVotes": 1, "totalVotes": 1, "quorumVotes": 1 },

@@ -23,6 +23,7 @@ fn temporary_votes_are_tracked_until_a_change_removes_them() {
         let changes: Vec<PveChange> = (1..).zip(ends).map(change).collect();
         let current = text(7, 2);
         let report = reporting(&json!({
+            "hostname": "n1",
             "cluster": { "name": "prod", "uid": "u1" },
             "files": { "pmxcfs": { "version": 7, "text": current,
                 "digest": Digest::of(current.as_bytes()).to_string() } },
@@ -62,6 +63,7 @@ fn the_last_node_of_two_still_owes_its_vote_when_another_is_added_by_hand() {
     let removal = ended(1, "u1", &[&text(&[1, 2]), &text(&[1])], "Succeeded", 2);
     let current = text(&[1, 3]);
     let report = reporting(&json!({
+        "hostname": "n1",
         "cluster": { "name": "prod", "uid": "u1" },
         "files": { "pmxcfs": { "version": 7, "text": current,
             "digest": Digest::of(current.as_bytes()).to_string() } },
