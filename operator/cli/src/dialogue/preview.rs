@@ -4,12 +4,13 @@ use anyhow::{Context as _, bail, ensure};
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, Client, Resource as _, ResourceExt as _};
 use pvecm_crds::cluster::DISARM_ANNOTATION;
+use pvecm_crds::maintenance::NODE_ANNOTATION;
 use pvecm_crds::spec::file::states_pause;
 use pvecm_crds::spec::protections;
 use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
 use serde_json::{Value, json};
 
-use super::flags::HostFields;
+use super::flags::{HostFields, HostNeed};
 use super::rehearsal;
 use crate::connection::Connection;
 use crate::connection::field_owner::FIELD_MANAGER;
@@ -219,8 +220,16 @@ fn describe_edit(
 
 /// The snapshot lacks a host that leaves the spec before the cluster has claimed it.
 fn assume(snapshot: &mut ClusterSnapshot, assumed: &HostFields) {
-    if let Some(host) = snapshot.hosts.values_mut().find(|host| host.name_any() == assumed.host) {
-        assumed.need.write(host);
+    let ClusterSnapshot { cluster, hosts, .. } = snapshot;
+    let Some(host) = hosts.values_mut().find(|host| host.name_any() == assumed.host) else {
+        return;
+    };
+    assumed.need.write(host);
+    // A node is emptied in a maintenance, which has ended by then.
+    let is_own = cluster.maintenance_request() == Some(&live::node_name(host));
+    if is_own && matches!(assumed.need, HostNeed::Emptied) {
+        cluster.annotations_mut().remove(NODE_ANNOTATION);
+        cluster.status.iter_mut().for_each(|status| status.maintenance = None);
     }
 }
 

@@ -106,7 +106,7 @@ fn delete_and_restore(site: &mut Site) -> Result<()> {
 
 fn restore_during_a_maintenance(site: &mut Site) -> Result<()> {
     let before = site.server(SPEC)?;
-    site.server("pvecmctl maintenance begin n3 --yes")?;
+    site.server("pvecmctl maintenance begin n3")?;
     delete_and_restore(site)?;
     site.browser.click("#stop button")?;
     wait_for(
