@@ -41,12 +41,14 @@ impl<'a> EditReport<'a> {
         }
     }
 
-    /// All edits, the newest first. The last edit of corosync.conf has the command for its kind.
+    /// The edits that no change has made, the newest first. A change is verified, and its undo could take
+    /// away a vote that the cluster needs now.
     pub fn edits(&self) -> Vec<FileEdit> {
+        let last = self.edits_of_config().next();
         let mut edits = self.edits.to_vec();
-        if let Some(last) = edits.iter_mut().find(|edit| edit.digest.is_some()) {
-            let command = if self.is_manual(last) { "manual-edit revert" } else { "undo" };
-            last.undo = format!("run `pvecmctl {command}`");
+        edits.retain(|edit| edit.digest.is_none() || self.is_manual(edit));
+        if let Some(edit) = edits.iter_mut().find(|edit| Some(&**edit) == last) {
+            "run `pvecmctl manual-edit revert`".clone_into(&mut edit.undo);
         }
         edits
     }

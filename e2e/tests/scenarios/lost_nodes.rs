@@ -65,12 +65,24 @@ table! {
 #[ignore = "runs with cargo xtask test --all"]
 fn a_failed_removal_loses_no_rule_and_an_interrupted_one_goes_on() -> Result<()> {
     const RULES: &str = "grep . /etc/pve/ha/rules.cfg";
+    const HAS_RETURNED: &str =
+        "pvecmctl status | grep ': Ready' && ! pvecmctl status | grep Maintenance";
     let site = Site::named("lost-halfway", Shape::Three, true)?;
     site.add_guests()?;
     site.give_last_node_the_guests()?;
     let n1 = site.lab.host("n1")?;
     let n3 = site.lab.host("n3")?;
     let rules = n1.sh(RULES)?;
+    n1.sh(r"cd /etc/pve; cp storage.cfg jobs.cfg /root
+            printf '\ndir: own\n\tpath /mnt/own\n\tnodes n3\n' >> storage.cfg; printf '\tstorage own\n' >> jobs.cfg")?;
+    expect_on(
+        &n1,
+        "node remove n3 --yes --allow-lost-settings",
+        1,
+        &["writes to the storage own"],
+    )?;
+    n1.sh("cp storage.cfg jobs.cfg /etc/pve")?;
+    wait_for(&site.lab, "n1", HAS_RETURNED)?;
     // Deleting an unused disk destroys its volume. The configuration then names that volume again.
     n3.sh(&format!(
         "id={WITHOUT_DISK}; file=/etc/pve/qemu-server/$id.conf; qm create $id --scsi0 local:1
@@ -79,11 +91,7 @@ fn a_failed_removal_loses_no_rule_and_an_interrupted_one_goes_on() -> Result<()>
     ))?;
     wait_for(&site.lab, "n1", &format!("pvecmctl node remove n3 --dry-run | grep {WITHOUT_DISK}"))?;
     expect_on(&n1, "node remove n3 --yes", 1, &["cannot be emptied"])?;
-    wait_for(
-        &site.lab,
-        "n1",
-        "pvecmctl status | grep ': Ready' && ! pvecmctl status | grep Maintenance",
-    )?;
+    wait_for(&site.lab, "n1", HAS_RETURNED)?;
     ensure!(n1.sh(RULES)? == rules, "the rule has not returned");
     ensure!(site.running_on("n3")? == "100 101 103", "the guests have not returned");
 

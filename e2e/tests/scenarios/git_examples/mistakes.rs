@@ -1,4 +1,4 @@
-//! A wrong commit is checked, merged and reverted. Nobody does anything outside Git.
+//! A wrong commit is checked, merged and reverted. No step is taken outside Git.
 
 use std::fs;
 use std::process::Command;

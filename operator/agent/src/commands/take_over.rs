@@ -20,7 +20,7 @@ use super::order::programs::Programs;
 use crate::adapters::free_name;
 use crate::host::maintenance::guest::{self, Guest};
 use crate::host::observe::observe;
-use crate::kinds::remove::{LOCK_WITHIN_MS, do_chores, edit_references};
+use crate::kinds::remove::{LOCK_WITHIN_MS, do_chores, edit_references, stranded_jobs};
 use crate::ports::Host;
 
 const ROOT: &str = "/etc/pve";
@@ -79,6 +79,9 @@ impl Args {
         }
         if self.is_gone {
             self.take_templates(host)?;
+            for job in stranded_jobs(host, self.node.as_str())? {
+                println!("{job}");
+            }
             do_chores(host, self.node.as_str(), &ReferenceKind::ALL).await?;
         }
         Ok(())

@@ -215,6 +215,18 @@ pub async fn clean(
 /// The lock of a node that has failed expires after two minutes.
 pub const LOCK_WITHIN_MS: u64 = 130_000;
 
+/// Names the backup jobs that the chores would leave without their storage.
+pub fn stranded_jobs(host: &Host, node: &str) -> anyhow::Result<Vec<String>> {
+    let read = |kind| {
+        anyhow::Ok(latin1::decode(&host.node_files.read_references(kind)?.unwrap_or_default()))
+    };
+    Ok(chores::stranded_jobs(
+        node,
+        &read(ReferenceKind::Storage)?,
+        &read(ReferenceKind::BackupJob)?,
+    ))
+}
+
 /// Takes a node that has no guests left out of these kinds of entries.
 pub async fn do_chores(host: &Host, node: &str, kinds: &[ReferenceKind]) -> anyhow::Result<()> {
     let owners = host.node_files.guests()?;

@@ -98,6 +98,23 @@ pub fn apply(
     Ok(kept.map(|(_, line)| line).collect())
 }
 
+/// One sentence for each enabled backup job whose storage is deleted with the node.
+pub fn stranded_jobs(node: &str, storages: &str, jobs: &str) -> Vec<String> {
+    let of_node = references(ReferenceKind::Storage, storages, node);
+    let is_deleted = |name: &str| of_node.iter().any(|it| it.name == name && !it.names_others);
+    let mut sentences = Vec::new();
+    for job in sections(jobs).filter(|it| it.kind == "vzdump" && it.value("enabled") != Some("0")) {
+        if let Some(storage) = job.value("storage").filter(|name| is_deleted(name)) {
+            let name = job.name;
+            sentences.push(format!(
+                "the backup job {name} writes to the storage {storage}, which only {node} can use; give it \
+                 another one under Datacenter, Backup"
+            ));
+        }
+    }
+    sentences
+}
+
 /// Takes [`apply`] back: each entry that names the node in `before` is again as it was there. Other edits
 /// of `text` stay.
 pub fn undo(kind: ReferenceKind, text: &str, node: &str, before: &str) -> String {
@@ -228,5 +245,14 @@ mod tests {
         let restored = undo(ReferenceKind::HaRule, &edited, "n2", &before);
         assert_eq!(restored, before.replace("other", "renamed"));
         assert_eq!(undo(ReferenceKind::HaRule, &restored, "n2", &before), restored);
+    }
+
+    #[test]
+    fn a_job_that_would_lose_its_storage_is_named() {
+        let storages = "dir: own\n\tnodes n2\n\ndir: both\n\tnodes n1,n2\n";
+        let jobs = "vzdump: a\n\tstorage own\n\nvzdump: b\n\tstorage both\n\n\
+                    vzdump: c\n\tenabled 0\n\tstorage own\n";
+        let found = stranded_jobs("n2", storages, jobs);
+        assert!(matches!(&found[..], [only] if only.starts_with("the backup job a ")), "{found:?}");
     }
 }

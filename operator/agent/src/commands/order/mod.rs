@@ -23,7 +23,7 @@ use crate::adapters::{KILLED, OrderFiles, replace_file};
 use crate::host::ceph::query;
 use crate::host::maintenance::{guest, obstacles, recovery};
 use crate::kinds::ha_rules;
-use crate::kinds::remove::do_chores;
+use crate::kinds::remove::{do_chores, stranded_jobs};
 use crate::ports::Host;
 
 /// A node's turn waits for a backup job that is due within this time.
@@ -70,7 +70,7 @@ async fn perform(
         }
         Action::Download => apt::download(programs)?,
         Action::Install => apt::install(programs, findings)?,
-        Action::LeaveRules => return ha_rules::leave(host, &order.node).await,
+        Action::LeaveRules => return begin_leaving(host, &order.node).await,
         Action::LeaveSettings => {
             do_chores(host, &order.node, &ReferenceKind::ALL).await?;
             return Ok(ha_rules::forget(host)?);
@@ -83,6 +83,15 @@ async fn perform(
     findings.needs_reboot =
         host.inspector.kernels().is_some() || Path::new(REBOOT_REQUIRED).exists();
     Ok(())
+}
+
+/// This is the first step of a removal, so a refusal changes nothing.
+async fn begin_leaving(host: &Host, node: &str) -> anyhow::Result<()> {
+    let stranded = stranded_jobs(host, node)?;
+    if !stranded.is_empty() {
+        bail!(stranded.join("; "));
+    }
+    ha_rules::leave(host, node).await
 }
 
 async fn check(host: &Host, programs: &Programs, findings: &mut Findings) -> anyhow::Result<()> {

@@ -153,10 +153,8 @@ async fn round(host: Host, request: Request, goal: Goal) -> Round {
         let failure = ask_ceph(&host, request, goal, &mut report).await.err();
         report.objection = failure.map(|error| limited(&error.to_string()));
         ceph = Some(report);
-    } else if goal != Goal::Set
-        && let Err(error) = noout::apply(&host, goal)
-    {
-        tracing::warn!(%error, "cannot clear Ceph's flag noout yet");
+    } else if goal != Goal::Set {
+        clear_noout(&host, goal);
     }
     let answer = request.task.map(|task| {
         // A node that is back holds back no change, whatever Ceph says.
@@ -168,6 +166,12 @@ async fn round(host: Host, request: Request, goal: Goal) -> Round {
         answer
     });
     Round { request, answer, ceph, running_guests: host.guests.running_guests(), ended: None }
+}
+
+fn clear_noout(host: &Host, goal: Goal) {
+    if let Err(error) = noout::apply(host, goal) {
+        tracing::warn!(%error, "cannot clear Ceph's flag noout yet");
+    }
 }
 
 /// Returns what keeps the node from its task, apart from HA's daemons and Ceph.

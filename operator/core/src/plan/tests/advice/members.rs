@@ -50,7 +50,7 @@ fn hosts() -> Vec<Case> {
             .fix("give it its old name back", |w| w.host(2).hostname = "n2".to_owned()),
         blocked(Cause::ForeignCluster, cluster(), |w| w.desired.name = "test".parse().unwrap())
             .fix("set `spec.clusterName` to its name", |w| {
-                w.desired.name = "prod".parse().unwrap()
+                w.desired.name = "prod".parse().unwrap();
             }),
         blocked(Cause::NodeIdChangeNotSupported, cluster(), |w| w.node(2).node_id = Some(id(9)))
             .fix("Set `nodeId` to the current ID", |w| w.node(2).node_id = Some(id(2)))
