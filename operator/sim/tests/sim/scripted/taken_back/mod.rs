@@ -306,9 +306,16 @@ fn a_change_that_a_pause_has_held_waits_for_approval_after_each_recreation() {
         repository.sync(&held).await;
         let approved = repository.hosts();
         assert!(approved != before, "{}", repository.summary());
-        repository.push(&edited(&held, &json!({"cluster/links/0/priority": 30})));
+        let second = edited(&held, &json!({"cluster/links/0/priority": 30}));
+        repository.push(&second);
+        pause(&repository.0, 60_000).await;
+        repository.assert_hosts(&approved, "after one approval");
+        // A pause of the new spec replaces the inherited one.
+        repository.push(&edited(&second, &json!({"cluster/rollout/paused": true})));
+        pause(&repository.0, 10_000).await;
+        repository.push(&second);
         pause(&repository.0, 60_000).await;
         repository.assert_ready();
-        assert!(repository.hosts() != approved, "the second change has waited too");
+        assert!(repository.hosts() != approved, "the change has waited after the pause");
     });
 }
