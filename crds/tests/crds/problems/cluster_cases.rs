@@ -133,6 +133,9 @@ const MEMBERSHIP: &[Case<Cluster>] = &[
     (Code::AgentSilent, "The agent on n3 does not report", |cluster| {
         cluster.host(3).connected = false;
     }),
+    (Code::AgentSilent, "its package is gone, run `kubectl pvecm host enrol --ssh", |cluster| {
+        cluster.host(3).connected = false;
+    }),
     (Code::NotEnrolled, "host enrol --ssh n3", |cluster| {
         cluster.observed.hosts.remove(&host_name(3));
     }),

@@ -101,6 +101,7 @@ fn a_running_qnetd_without_systemd_is_left_alone() -> Result<()> {
     let [n1, w1] = [lab.host("n1")?, lab.host("w1")?];
     allow_login(&n1, &w1)?;
     // A stand-in for a container: the daemon runs, and systemd seems to be missing.
+    w1.apt_install(&["corosync-qnetd"])?;
     w1.sh("store=/etc/corosync/qnetd/nssdb
            test -e $store/qnetd-cacert.crt || corosync-qnetd-certutil -i -G
            chgrp -R coroqnetd $store; systemctl restart corosync-qnetd
