@@ -16,7 +16,7 @@ use super::state::ManagedCluster;
 use super::status::{PauseReason, Progress, StallReason, Status, WaitReason};
 use super::wait::{StageWait, Unready};
 use super::{approval, certificates, claims, handoff, progress, retry};
-use crate::change::{Action, Plan, PlanIdentity, Proposed, RepairAction, Risk, Stage, StageResult};
+use crate::change::{Action, Plan, PlanIdentity, RepairAction, Risk, Stage, StageResult};
 use crate::guard::{Refusal, prove};
 use crate::kinds::common::plan::baseline::not_enrolled;
 use crate::kinds::remove::cleans_manual_removal;
@@ -127,9 +127,7 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
         return decision.with(effect);
     }
     let Some(proposed) = &proposal.plan else { return decision };
-    if let Some(held) =
-        held(state, &proposed.summary).filter(|_| !is_requested_restore(state, proposed))
-    {
+    if let Some(held) = held(state, &proposed.summary, &proposed.stages) {
         return held;
     }
     if let Some(delay) = retry::delay(state, proposed) {
@@ -142,18 +140,21 @@ fn next_change(state: &ManagedCluster, cluster: &ClusterRecord) -> NextStep {
 }
 
 /// The restore of a guest's configuration concerns neither quorum nor any daemon.
-fn is_requested_restore(state: &ManagedCluster, plan: &Plan<Proposed>) -> bool {
+fn is_requested_restore(state: &ManagedCluster, stages: &[Stage]) -> bool {
     let Some(Symptoms { restore_guests: requested, .. }) = &state.symptoms else { return false };
     let is_requested = |action: &Action| {
         matches!(action, Action::Repair(RepairAction::RestoreFiles { restore, .. })
             if !restore.is_disjoint(requested))
     };
-    plan.stages.iter().flat_map(|stage| stage.actions.values().flatten()).any(is_requested)
+    stages.iter().flat_map(|stage| stage.actions.values().flatten()).any(is_requested)
 }
 
 /// No change starts while a node may go down.
-fn held(state: &ManagedCluster, summary: &str) -> Option<NextStep> {
+fn held(state: &ManagedCluster, summary: &str, stages: &[Stage]) -> Option<NextStep> {
     let node = state.maintained_node()?;
+    if is_requested_restore(state, stages) {
+        return None;
+    }
     let name = &state.cluster.as_ref()?.name;
     // A preview has no namespace.
     let scope = if state.namespace.is_empty() {
@@ -261,7 +262,9 @@ fn open_change(state: &ManagedCluster, change: &OpenChange) -> NextStep {
         Next::Release(1) | Next::Ask(_) if let Some(why) = outdated_import(state, change) => {
             finish(Ending::Superseded(SupersededBy::Refused(Box::new(why))))
         }
-        Next::Release(1) => held(state, &change.summary).unwrap_or_else(|| begin(state, change)),
+        Next::Release(1) => {
+            held(state, &change.summary, &change.stages).unwrap_or_else(|| begin(state, change))
+        }
         Next::Release(number) => release(change, number),
         Next::Finish(ending) => finish(ending),
         Next::Ask(need) => ask(state, change, need),
