@@ -10,8 +10,8 @@ pub fn zone(time: &Zoned) -> String {
 
 /// Reads a time in the past as `date --date` does. A time of day is its last occurrence.
 pub fn parse(text: &str, now: &Zoned) -> anyhow::Result<Timestamp> {
-    // `date` takes a zone in brackets for a comment.
-    let words = text.replace(['(', ')'], " ");
+    // `date` takes a zone in brackets for a comment, and does not know "on".
+    let words = text.replace(['(', ')'], " ").replace(" on ", " ");
     let read = |today: Zoned| {
         let read = parse_datetime::parse_datetime_at_date(today, words.trim());
         Some(read.ok()?.into_zoned()?.timestamp())
@@ -55,6 +55,7 @@ mod tests {
             ("14:05:07", "2026-03-01T13:05:07Z"),
             (" 2026-02-01   14:05 ", "2026-02-01T13:05:00Z"),
             ("2 hours ago", "2026-03-02T07:00:00Z"),
+            ("05:42:30 on 2026-02-01", "2026-02-01T04:42:30Z"),
             ("1d", "2026-03-01T09:00:00Z"),
             ("yesterday", "2026-03-01T09:00:00Z"),
             ("yesterday 14:05", "2026-03-01T13:05:00Z"),

@@ -15,6 +15,9 @@ use super::store::{Cause, Kind, State, Store, Version};
 use crate::ports::{Content, Host};
 
 const LONGEST_CONFIG: usize = 16_384;
+/// It fits into [`FileEdit::undo`] with the words around it.
+const LONGEST_COMMAND: usize = 400;
+const ENTRY: &str = " --entry ";
 
 /// The newest edits. Only new versions are read.
 #[derive(Debug, Clone, Default)]
@@ -109,20 +112,45 @@ impl FileEdits {
                 .map(|key| escape::line(key).chars().take(128).collect())
                 .collect(),
             digest: is_conf.then(|| Digest::of(&new).to_string()),
-            undo: undo(version, before.as_ref(), host),
+            undo: undo(version, before.as_ref(), &keys, host),
         };
+        let is_whole_file = |it: &&mut FileEdit| it.path == *path && !it.undo.contains(ENTRY);
+        for earlier in self.edits.iter_mut().filter(is_whole_file).filter(|_| !is_conf) {
+            let file = shell::word(&format!("/etc/pve/{path}"));
+            earlier.undo = format!(
+                "edit the file, because a restore would drop a later edit; `pvecmctl files log \
+                 {file}` on {host} lists both"
+            );
+        }
         self.edits.insert(0, edit);
         Ok(())
     }
 }
 
+/// The command that restores these entries of a file as a version has them, and no others.
+pub(crate) fn restore_entries(path: &str, number: i64, keys: &[String]) -> Option<String> {
+    let restore = restore_file(path, number);
+    let of_entry = |key: &String| format!("{restore}{ENTRY}{} --delete", shell::word(key));
+    let command = keys.iter().map(of_entry).collect::<Vec<_>>().join(" && ");
+    let fits = (1..=LONGEST_COMMAND).contains(&command.len());
+    (fits && entries::RESTORABLE.contains(&path)).then_some(command)
+}
+
+fn restore_file(path: &str, number: i64) -> String {
+    format!(
+        "pvecmctl files restore {} --version {number}",
+        shell::word(&format!("/etc/pve/{path}"))
+    )
+}
+
 /// The numbers of versions differ between the hosts, so the command names this one.
-fn undo(version: &Version, before: Option<&Version>, host: &str) -> String {
-    let path = shell::word(&format!("/etc/pve/{}", version.path));
-    let command = match before.filter(|it| it.kind == Kind::File) {
-        Some(before) => format!("`pvecmctl files restore {path} --version {}`", before.id),
-        None => format!("`pvecmctl files restore {path} --version {} --delete`", version.id - 1),
-    };
+fn undo(version: &Version, before: Option<&Version>, keys: &[String], host: &str) -> String {
+    let before = before.filter(|it| it.kind == Kind::File);
+    let number = before.map_or(version.id - 1, |it| it.id);
+    let deletion = if before.is_some() { "" } else { " --delete" };
+    let whole = || restore_file(&version.path, number) + deletion;
+    let command =
+        format!("`{}`", restore_entries(&version.path, number, keys).unwrap_or_else(whole));
     match Topic::of(&version.path) {
         // Only the operator knows whether one of its changes has made the edit.
         Some(Topic::Corosync) => "run `pvecmctl history`, which prints the step".to_owned(),

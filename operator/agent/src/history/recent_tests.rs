@@ -156,6 +156,8 @@ fn an_edit_of_a_setting_is_listed_with_its_keys_and_its_way_back() {
     let typo = edit("storage.cfg", ["nfs: nas\n\tserver secret\n", "nfs: nsa\n\tserver secret\n"]);
     assert_eq!(typo.keys, ["nfs:nas", "nfs:nsa"]);
     assert!(typo.undo.starts_with("run `pvecmctl files restore /etc/pve/storage.cfg --version "));
+    assert!(typo.undo.contains(" --entry nfs:nas --delete && "), "{typo:?}");
+    assert!(typo.undo.contains(" --entry nfs:nsa --delete`"), "{typo:?}");
     let created = edit("datacenter.cfg", ["keyboard: de\n"; 2]);
     assert!(created.undo.contains("files restore") && created.undo.contains(" --delete`"));
     let rule = edit("firewall/cluster.fw", ["[RULES]\n", "[RULES]\nIN DROP -p udp\n"]);
@@ -166,4 +168,16 @@ fn an_edit_of_a_setting_is_listed_with_its_keys_and_its_way_back() {
         ["totem.key", "totem.token from nothing to 9000"]
     );
     assert_eq!(node.recorder.file_edits.earlier_config.as_deref(), Some(old));
+}
+
+#[test]
+fn the_way_back_from_an_edit_drops_no_later_edit() {
+    let mut node = Node::new();
+    for text in ["keyboard: de\n", "keyboard: fr\n", "keyboard: fr\nlanguage: fr\n"] {
+        node.write("datacenter.cfg", text);
+        node.changes();
+    }
+    let edits = &node.recorder.file_edits.edits;
+    let restores: Vec<_> = edits.iter().map(|it| it.undo.contains("files restore")).collect();
+    assert_eq!(restores, [true, false, false]);
 }

@@ -52,9 +52,10 @@ impl GuestConfig {
         self.lock() == Some("suspended")
     }
 
-    /// The name of a virtual machine, or the host name of a container.
+    /// The name of a virtual machine, or the host name of a container. Proxmox VE ignores one with a
+    /// backtick, and our messages would show a part of it as a command.
     pub(crate) fn name(&self) -> Option<&str> {
-        self.value("name").or_else(|| self.value("hostname"))
+        self.value("name").or_else(|| self.value("hostname")).filter(|name| !name.contains('`'))
     }
 
     /// The guest's own keys, without any that may name a disk, and without the start at boot. Disks

@@ -3,10 +3,12 @@
 use std::process::Command;
 
 use proptest::prelude::*;
+use pvecm_core::pve::ha::{HaFiles, unreached};
 use pvecm_core::pve::outside_copy::sheet::Sheet;
 use pvecm_core::reason::Means;
 
 use super::target::Target;
+use crate::history::file_edits::restore_entries;
 
 /// No name in /etc/pve has a null byte.
 const NAME: &str = r#"([ a-z$`'"\\;&|<>(){}*?!#~=\n\t\x1b\u{202e}]|\$\(exit 1\)|[^\x00]){1,12}"#;
@@ -39,9 +41,30 @@ proptest! {
     }
 
     #[test]
-    fn the_name_of_a_storage_a_rule_or_a_guest_in_a_next_step_stays_one_word(name in NAME) {
+    fn a_name_in_a_next_step_stays_one_word(name in NAME) {
         let step = Means::Command(vec!["accept".to_owned(), name.clone()]).to_string();
         prop_assert_eq!(words(step.trim_matches('`')), ["kubectl", "pvecm", "accept", &name]);
+    }
+
+    #[test]
+    fn the_name_of_a_storage_in_a_recent_edit_stays_one_word(name in NAME) {
+        let entry = format!("nfs:{name}");
+        let command = restore_entries("storage.cfg", 7, std::slice::from_ref(&entry)).unwrap();
+        let expected = ["/etc/pve/storage.cfg", "--version", "7", "--entry", &entry, "--delete"];
+        prop_assert_eq!(&words(&command)[3..], expected);
+    }
+
+    /// The comment commonly has the guest's name. A group is the rule of Proxmox VE 8.
+    #[test]
+    fn the_names_of_a_guest_and_its_rule_in_a_command_for_ha_stay_words(guest in NAME, rule in NAME) {
+        let status = r#"{"service_status":{"vm:100":{"node":"n2","state":"error"}}}"#;
+        let files = HaFiles { manager_status: Some(status.to_owned()), ..HaFiles::default() };
+        let [comment, group] = [&guest, &rule]
+            .map(|it| it.bytes().map(|byte| format!("%{byte:02X}")).collect::<Vec<_>>().concat());
+        let resources = format!("vm: 100\n\tcomment {comment}\n\tgroup {group}\n");
+        let command = unreached(&files, &resources, "").remove(0).reset_command.unwrap();
+        let expected = ["ha-manager", "add", "vm:100", "--comment", &guest, "--group", &rule];
+        prop_assert_eq!(words(command.splitn(3, " && ").last().unwrap()), expected);
     }
 
     #[test]
