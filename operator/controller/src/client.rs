@@ -238,8 +238,7 @@ impl ApiClient {
         }
     }
 
-    /// Replaces the owners of an object that exists. The chart of an earlier version does not allow that,
-    /// which must not stop the rest of a reconcile.
+    /// Replaces the owners of an object that exists.
     pub async fn replace_owners<K: Resource<DynamicType = ()>>(
         &self,
         namespace: &str,
@@ -253,10 +252,6 @@ impl ApiClient {
         let request = Request::new(K::url_path(&(), Some(namespace))).patch(name, &under, &patch);
         let request = request.map_err(kube::Error::BuildRequest)?;
         match within(self.client.request::<IgnoredAny>(request)).await {
-            Err(error) if error.is_forbidden() => {
-                tracing::warn!(namespace, name, "cannot set the owner; upgrade the chart");
-                Ok(())
-            }
             Err(error) if !error.is_not_found() => Err(error),
             Ok(_) | Err(_) => Ok(()),
         }

@@ -18,6 +18,11 @@ fn saved(host: &Host) -> std::io::Result<Option<Saved>> {
     small_file::read_json(host, DiskFile::HaRules).or_fail()
 }
 
+/// Whether [`restore`] has work to do.
+pub fn are_saved(host: &Host) -> bool {
+    !matches!(saved(host), Ok(None))
+}
+
 /// A repeated attempt keeps the texts from before the first one.
 pub async fn leave(host: &Host, node: &str) -> anyhow::Result<()> {
     if saved(host)?.is_none() {

@@ -82,6 +82,8 @@ pub async fn join(host: &Host, task: &Task<'_>) -> Result<(), StageError> {
     let is_set_aside = host.disk.has_database_backup(task.pending.attempt)?;
     if !is_set_aside {
         protect_guests(host, task).await?;
+        // They are from an earlier membership.
+        super::ha_rules::forget(host)?;
     }
     if observed.disk_conf.as_deref() != Some(config.text.as_bytes()) {
         conf_file::install(host, config.text.as_bytes())?;

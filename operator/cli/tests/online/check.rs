@@ -85,3 +85,25 @@ fn a_warning_about_the_spec_is_shown_but_leaves_the_state_ok() {
     let screen = plugin.run("status prod").success();
     assert!(screen.contains("spec.acceptedRisks[0]: unknown"), "{screen}");
 }
+
+#[test]
+fn check_names_missing_alerts_only_beside_the_prometheus_operator() {
+    let list = |items: Value| (200, json!({"metadata": {}, "items": items}).to_string());
+    for (rules, expected) in [
+        (failure(404, "NotFound", "no such kind"), None),
+        (list(json!([])), Some("but these alerts are not")),
+        (list(json!([{"metadata": {"name": "pvecm-operator"}}])), Some("installed")),
+        (failure(500, "InternalError", "etcd is down"), Some("etcd is down")),
+    ] {
+        let objects = one_cluster();
+        let server = Server::start(move |request| match request.path.as_str() {
+            path if path.ends_with("/prometheusrules") => rules.clone(),
+            "/version" => (200, json!({"major": "1", "minor": "33"}).to_string()),
+            path => look_up(path, &objects),
+        });
+        let shown = Plugin::new(&server.url()).run("check").words();
+        let line = shown.split_once("alerts ").map(|(_, rest)| rest);
+        assert_eq!(line.is_some(), expected.is_some(), "{shown}");
+        assert!(line.zip(expected).is_none_or(|(line, words)| line.contains(words)), "{shown}");
+    }
+}

@@ -183,6 +183,11 @@ async fn prepare(host: &Host, request: Request) -> Option<String> {
         return None;
     }
     // A node whose removal was given up gets its rules back before its guests.
+    if request.is_paused {
+        let why =
+            format!("{} is paused, so its agent restores no HA rule", host.machine.hostname());
+        return ha_rules::are_saved(host).then_some(why);
+    }
     let error = ha_rules::restore(host).await.err()?;
     Some(format!("{} cannot restore the HA rules that name it: {error:#}", host.machine.hostname()))
 }

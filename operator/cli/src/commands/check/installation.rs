@@ -106,17 +106,22 @@ fn enforcement(enforced: &[String]) -> Finding {
 }
 
 /// `None` for a Kubernetes without the Prometheus operator. The chart looks for that only while it is installed.
-pub async fn alerts(client: &Client) -> Option<Finding> {
+/// A user who may not list the rules gets no answer either.
+pub async fn alerts(client: &Client) -> Option<anyhow::Result<Finding>> {
     let kind = GroupVersionKind::gvk("monitoring.coreos.com", "v1", "PrometheusRule");
     let api = Api::<DynamicObject>::all_with(client.clone(), &ApiResource::from_gvk(&kind));
-    let rules = api.list_metadata(&ListParams::default().labels(OPERATOR_LABEL)).await.ok()?;
-    Some(if rules.items.is_empty() {
+    let rules = match api.list_metadata(&ListParams::default().labels(OPERATOR_LABEL)).await {
+        Ok(rules) => rules,
+        Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => return None,
+        Err(error) => return Some(Err(error.into())),
+    };
+    Some(Ok(if rules.items.is_empty() {
         let fix = "set the chart's values `monitoring.rules.enabled` and \
                    `monitoring.serviceMonitor.enabled` to true";
         Finding::warning("the Prometheus operator is installed, but these alerts are not", fix)
     } else {
         Finding::ok("installed")
-    })
+    }))
 }
 
 pub fn operator(leaders: &[Lease]) -> Finding {

@@ -119,7 +119,7 @@ impl Report {
         let lacks_operator = leaders.as_ref().is_ok_and(|(leaders, _)| leaders.is_empty());
         self.add(Subject::Operator, leaders.map(|(leaders, _)| installation::operator(&leaders)));
         if let Some(finding) = installation::alerts(client).await {
-            self.add(Subject::Alerts, Ok(finding));
+            self.add(Subject::Alerts, finding);
         }
         let api = Api::<Decoded<PveHost>>::namespaced(client.clone(), namespace);
         let all = match live::list(&api, &ListParams::default()).await {
