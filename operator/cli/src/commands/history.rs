@@ -10,6 +10,7 @@ use pvecm_crds::change::Outcome;
 use pvecm_crds::{PveChange, PveCluster};
 
 use crate::commands::cluster_arg::ClusterArg;
+use crate::commands::spec::manual_edit;
 use crate::connection::{Connection, completion};
 use crate::dialogue::approval::APPROVED_BY;
 use crate::exit::Verdict;
@@ -83,7 +84,9 @@ fn by_hand(snapshot: &ClusterSnapshot) -> Text {
     for edit in edits {
         text.line(format!("At {}, {edit}.", problems::clock(&edit.time, &problems::now())));
     }
-    if snapshot.edit_report().config_before_manual_edit().is_some() {
+    if let Some(why) = manual_edit::obstacle(snapshot) {
+        text.line(format!("No command takes the last one back: {why}."));
+    } else if snapshot.edit_report().config_before_manual_edit().is_some() {
         text.line("To take the last one back, run `kubectl pvecm manual-edit revert`.");
     }
     text

@@ -3,6 +3,8 @@
 //! What a spec does not mention stays as it is. So once an edit has changed the cluster, the spec before
 //! it may not lead back. Each step therefore also has that spec with the values that the cluster had.
 
+use std::ops::RangeBounds;
+
 use kube::ResourceExt as _;
 use pvecm_core::ids::Digest;
 use pvecm_crds::change::Outcome;
@@ -13,6 +15,8 @@ use pvecm_crds::{PveChange, PveCluster, PveClusterSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::flags::Style;
+use super::rollout::last_begun;
 use super::user;
 use crate::output;
 use crate::source::live::{self, ClusterSnapshot};
@@ -43,6 +47,35 @@ pub struct Step {
     before: Value,
     /// `before`, with the earlier values of what only the edit has set.
     way_back: Value,
+}
+
+/// The edit that the running command has made.
+pub(super) struct Edit {
+    pub before: PveClusterSpec,
+    pub after: PveClusterSpec,
+    generation: i64,
+}
+
+impl Edit {
+    /// A repeated command continues the edit of its first run.
+    pub fn of(live: &PveCluster, after: PveClusterSpec) -> Self {
+        let first = Earlier::unfinished(live).filter(|_| Earlier::is_repeated(live));
+        let first = first.filter(|_| live.spec == after).and_then(|step| {
+            let mut before = after.clone();
+            return_to(&mut before, PveClusterSpec::deserialize(&step.before).ok()?);
+            Some((before, step.generation))
+        });
+        let next = live.metadata.generation.unwrap_or_default() + 1;
+        let (before, generation) = first.unwrap_or_else(|| (live.spec.clone(), next));
+        Self { before, after, generation }
+    }
+
+    /// Whether the hosts have rolled its change back, and have kept nothing of it.
+    pub fn is_rolled_back(&self, now: &ClusterSnapshot) -> bool {
+        self.before != self.after
+            && last_begun(now, self.generation).is_some()
+            && !has_acted(now, self.generation..)
+    }
 }
 
 /// A pause is no edit.
@@ -115,12 +148,14 @@ impl Earlier {
     pub(super) fn after(
         live: &PveCluster,
         edited: &ClusterSnapshot,
-        is_undo: bool,
+        style: Style,
     ) -> Option<String> {
         let mut steps = Self::of(live).steps;
         let before = without_pause(&live.spec);
-        if is_undo {
+        if style == Style::Undo {
             steps.pop();
+        } else if style == Style::Withdrawal {
+            steps.clear();
         } else if before != without_pause(&edited.cluster.spec) {
             let generation = edited.cluster.metadata.generation.unwrap_or_default();
             // A step without its way back would promise an undo that changes nothing.
@@ -137,23 +172,24 @@ impl Earlier {
     }
 }
 
-impl Step {
-    /// Whether a change has left anything of this edit on the hosts.
-    pub fn has_acted(&self, now: &ClusterSnapshot) -> bool {
-        let mut later = now.changes.iter().filter(|it| it.spec.plan.generation >= self.generation);
-        later.any(|change| {
-            let is_taken_back = change.outcome() == Some(Outcome::RolledBack);
-            live::released(change) > i32::from(is_taken_back)
-        })
-    }
+/// Whether a change for one of these generations has left anything on the hosts.
+pub(super) fn has_acted(now: &ClusterSnapshot, generations: impl RangeBounds<i64>) -> bool {
+    let mut changes =
+        now.changes.iter().filter(|it| generations.contains(&it.spec.plan.generation));
+    changes.any(|change| {
+        let is_taken_back = change.outcome() == Some(Outcome::RolledBack);
+        live::released(change) > i32::from(is_taken_back)
+    })
+}
 
+impl Step {
     /// Replaces a spec with the one that takes this edit back.
     pub fn restore(
         &self,
         spec: &mut PveClusterSpec,
         now: &ClusterSnapshot,
     ) -> serde_json::Result<()> {
-        let earlier = if self.has_acted(now) { &self.way_back } else { &self.before };
+        let earlier = if has_acted(now, self.generation..) { &self.way_back } else { &self.before };
         return_to(spec, PveClusterSpec::deserialize(earlier)?);
         Ok(())
     }

@@ -10,13 +10,13 @@ use pvecm_crds::spec::file::without_pause;
 use pvecm_crds::{PveCluster, PveClusterSpec, yaml};
 use serde_json::{Value, json};
 
-use super::earlier::{EARLIER, Earlier, Step};
+use super::earlier::{EARLIER, Earlier, Edit, Step};
 use super::flags::{ApplyFlags, EditFlags, HostFields, Style};
 use super::follower::Follower;
 use super::ownership::foreign_managers;
 use super::preview::{Target, has_foreign_pause};
 use super::proposal::{EDITED, Preparation, ask_in_advance, propose_edit, store};
-use super::{user, wait};
+use super::{merge, user, wait};
 use crate::connection::Connection;
 use crate::connection::field_owner::LAST_APPLIED;
 use crate::exit::{Verdict, refuse};
@@ -80,10 +80,10 @@ impl Editor {
         flags: &ApplyFlags,
         edit: impl Fn(&mut PveClusterSpec, &ClusterSnapshot) -> anyhow::Result<()>,
     ) -> anyhow::Result<Verdict> {
-        let verdict = Box::pin(self.roll_out(flags, edit)).await?;
+        let (verdict, own) = Box::pin(self.roll_out(flags, edit)).await?;
         let may_undo = flags.style != Style::Undo && !flags.dry_run;
         if verdict == Verdict::Findings && may_undo {
-            Box::pin(self.offer_undo(flags)).await?;
+            Box::pin(self.offer_undo(flags, &own)).await?;
         }
         Ok(verdict)
     }
@@ -128,12 +128,19 @@ impl Editor {
             last.restore(spec, now)?;
             keep_members(spec, &now.cluster)
         };
-        Box::pin(self.roll_out(&flags.styled(Style::Undo), restore)).await
+        Box::pin(self.roll_out(&flags.styled(Style::Undo), restore))
+            .await
+            .map(|(verdict, _)| verdict)
     }
 
     /// An edit that is blocked, or whose change was rolled back, would hold up all later ones.
-    async fn offer_undo(&self, flags: &ApplyFlags) -> anyhow::Result<()> {
+    async fn offer_undo(&self, flags: &ApplyFlags, own: &Edit) -> anyhow::Result<()> {
         let Ok(snapshot) = self.snapshot().await else { return Ok(()) };
+        if own.is_rolled_back(&snapshot) {
+            Box::pin(self.withdraw(|spec| Ok(merge::specs(&own.after, &own.before, spec)?)))
+                .await?;
+            return output::say("The edit is taken back, so everything is as it was before.");
+        }
         let cluster = format!("{} -n {}", self.name, self.namespace);
         let undo = format!("`kubectl pvecm undo --in {cluster}` takes the edit back");
         let mut text = Text::default();
@@ -143,11 +150,6 @@ impl Editor {
             }
             return output::show(&text);
         };
-        if last.command == user::command() && !last.has_acted(&snapshot) {
-            let restore = |spec: &mut PveClusterSpec| Ok(last.restore(spec, &snapshot)?);
-            output::briefly(true, self.store_as(Style::Undo, &snapshot, restore)).await?;
-            return output::say("The edit is taken back, so everything is as it was before.");
-        }
         let question = format!("{} was rolled back. Take the edit back?", change.name_any());
         if !flags.is_agreed() && user::confirm(&question)? == Some(true) {
             return self.undo(&last, flags).await.map(drop);
@@ -159,11 +161,42 @@ impl Editor {
         output::show(&text)
     }
 
+    /// Takes this command's own edit out of the spec, and keeps what others have written since.
+    pub async fn withdraw(
+        &self,
+        edit: impl Fn(&mut PveClusterSpec) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        let attempt = async || {
+            let now = self.snapshot().await?;
+            let earlier = Earlier::of(&now.cluster);
+            let is_last = earlier.last().is_some_and(|it| it.command == user::command());
+            let style = if is_last { Style::Undo } else { Style::Withdrawal };
+            output::briefly(true, self.store_as(style, &now, &edit)).await
+        };
+        Box::pin(self.beside_other_edits(attempt)).await
+    }
+
+    /// Repeats a write of the spec that has failed while another administrator wrote it.
+    pub async fn beside_other_edits<T>(
+        &self,
+        write: impl AsyncFn() -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        let generation = async || self.cluster().await.map(|it| it.metadata.generation);
+        for _ in 1..ATTEMPTS {
+            let before = generation().await?;
+            let result = write().await;
+            if result.is_ok() || generation().await? == before {
+                return result;
+            }
+        }
+        write().await
+    }
+
     async fn roll_out(
         &self,
         flags: &ApplyFlags,
         edit: impl Fn(&mut PveClusterSpec, &ClusterSnapshot) -> anyhow::Result<()>,
-    ) -> anyhow::Result<Verdict> {
+    ) -> anyhow::Result<(Verdict, Edit)> {
         for _ in 0..ATTEMPTS {
             let snapshot = self.snapshot().await?;
             let is_repeated =
@@ -181,7 +214,7 @@ impl Editor {
             }
             let base = snapshot.cluster.metadata.generation;
             if let Some(verdict) = Box::pin(propose_edit(&self.target(&file), base, flags)).await? {
-                return Ok(verdict);
+                return Ok((verdict, Edit::of(&snapshot.cluster, file.value.spec)));
             }
             output::note("the cluster has changed meanwhile, so the edit is planned again");
         }

@@ -22,6 +22,9 @@ pub enum Style {
     Command,
     /// `undo` has restored it.
     Undo,
+    /// A command has taken its edit out of a spec with later edits. Their earlier specs have that edit, so
+    /// `undo` forgets them.
+    Withdrawal,
 }
 
 /// The flags of every command that applies a spec.

@@ -15,6 +15,7 @@ use super::protections::{leaving_storage, objection};
 use super::rollout::Rollout;
 use super::short;
 use super::user::{self, Detail};
+use super::waiting::{Overlap, refuse_mixed};
 use super::write::write_spec;
 use crate::exit::{Verdict, refuse};
 use crate::input::Object;
@@ -65,7 +66,34 @@ pub async fn propose_edit(
     if flags.dry_run {
         return show(&shown, flags).map(|()| Some(Verdict::when(!shown.answer.stopped)));
     }
+    if let Some(Overlap::Beside(waiting)) = overlap(&shown, flags) {
+        return Box::pin(ask_and_store(target, shown, flags, &waiting)).await;
+    }
     Box::pin(ask_and_roll_out(target, shown, flags)).await
+}
+
+/// A file states the whole spec, so all of its plan is meant.
+fn overlap(preview: &Preview, flags: &ApplyFlags) -> Option<Overlap> {
+    (flags.style != Style::File).then(|| Overlap::of(preview))?
+}
+
+/// Stores an edit that needs no change of its own. The change with this summary goes on waiting.
+async fn ask_and_store(
+    target: &Target<'_>,
+    mut shown: Preview,
+    flags: &ApplyFlags,
+    waiting: &str,
+) -> anyhow::Result<Option<Verdict>> {
+    let answer = &mut shown.answer;
+    answer.plan = None;
+    answer.outlook = None;
+    answer.sentence =
+        format!("this edit changes no node, and `{waiting}` still waits for approval");
+    show(&shown, flags)?;
+    refuse_if_unfit(&shown, flags)?;
+    ask(&question(&shown, target), flags)?;
+    let Some(_) = write_spec(target, &shown, flags.style).await? else { return Ok(None) };
+    say_applied(target).map(|()| Some(Verdict::Fine))
 }
 
 /// `None` if the cluster has changed since the plan.
@@ -94,7 +122,7 @@ async fn ask_and_roll_out(
     {
         return Ok(None);
     }
-    let Some(applied) = write_spec(target, &shown, flags.style == Style::Undo).await? else {
+    let Some(applied) = write_spec(target, &shown, flags.style).await? else {
         return Ok(None);
     };
     let name = target.name();
@@ -108,7 +136,7 @@ async fn ask_and_roll_out(
     );
     let next = match flags.style {
         Style::Command => "Repeat the command to continue".to_owned(),
-        Style::File | Style::Undo => {
+        Style::File | Style::Undo | Style::Withdrawal => {
             format!("Follow it with `kubectl pvecm status {name} -n {namespace} --watch`")
         }
     };
@@ -193,7 +221,7 @@ pub async fn store(
     if preview.live.as_ref().and_then(|live| live.metadata.generation) != base {
         return Ok(None);
     }
-    let applied = write_spec(target, &preview, style == Style::Undo).await?;
+    let applied = write_spec(target, &preview, style).await?;
     if applied.is_some() && !output::is_brief() {
         say_applied(target)?;
     }
@@ -261,6 +289,9 @@ fn refuse_if_unfit(preview: &Preview, flags: &ApplyFlags) -> anyhow::Result<()> 
         refuse!("not applied: the spec is invalid");
     }
     let edited = &preview.edited;
+    if let Some(Overlap::Mixed(waiting)) = overlap(preview, flags) {
+        return refuse_mixed(edited, &waiting);
+    }
     let objection = preview.effective_spec().and_then(|stored| {
         let of_file =
             objection(&stored, &edited.cluster.spec).filter(|_| flags.style == Style::File);

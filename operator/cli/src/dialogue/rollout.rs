@@ -26,6 +26,8 @@ const STALL_GRACE: Duration = Duration::from_secs(5);
 /// After the last change, links and the QDevice need some time to connect.
 const HEALTH_GRACE: Duration = Duration::from_secs(30);
 
+const ROLLED_BACK: &str = "rolled back";
+
 /// The rollout of one generation of a spec.
 pub(super) struct Rollout<'a> {
     pub target: &'a Target<'a>,
@@ -58,9 +60,7 @@ impl State {
         let cluster = &snapshot.cluster;
         let generation = applied.metadata.generation;
         if (cluster.uid(), cluster.metadata.generation) != (applied.uid(), generation) {
-            let verdict = "no longer followed".to_owned();
-            let cause = "the spec was edited again after this file was applied".to_owned();
-            return Self::Stuck { verdict, cause, grace: Duration::ZERO };
+            return Self::after_later_edit(snapshot, generation.unwrap_or_default());
         }
         let status = cluster.reported().filter(|status| status.observed_generation == generation);
         let conditions = || status.into_iter().flat_map(|status| &status.conditions);
@@ -92,6 +92,22 @@ impl State {
             Self::Working(ready.message.clone())
         }
     }
+
+    /// A change that has begun is followed to its end, because it may be rolled back.
+    fn after_later_edit(snapshot: &ClusterSnapshot, generation: i64) -> Self {
+        let stuck = |verdict: &str, cause| Self::Stuck {
+            verdict: verdict.to_owned(),
+            cause,
+            grace: Duration::ZERO,
+        };
+        match last_begun(snapshot, generation).map(|change| (change, change.outcome())) {
+            Some((change, None)) => Self::Working(progress(change)),
+            Some((change, Some(Outcome::RolledBack))) => stuck(ROLLED_BACK, rollback_cause(change)),
+            Some(_) | None => {
+                stuck("no longer followed", "the spec was edited again meanwhile".to_owned())
+            }
+        }
+    }
 }
 
 /// The settings that have left the spec and are still active. `Ready` alone would hide them.
@@ -113,13 +129,17 @@ fn is_superseded(change: &PveChange) -> bool {
     change.status.as_ref().is_some_and(|status| status.outcome == Some(Outcome::Superseded))
 }
 
-/// Why the hosts have rolled back the change that this one repeats.
-fn rollback(snapshot: &ClusterSnapshot, retry: &PveChange) -> Option<String> {
-    let last = snapshot.changes.iter().rfind(|change| live::released(change) > 0)?;
-    let is_repeated = last.spec.plan.generation == retry.spec.plan.generation
-        && last.outcome() == Some(Outcome::RolledBack);
-    let message = last.status.as_ref().filter(|_| is_repeated)?.message.as_deref();
-    Some(format!("{}: {}", last.name_any(), message.unwrap_or("the nodes have not confirmed it")))
+/// The last change for this generation that the hosts have begun.
+pub(super) fn last_begun(snapshot: &ClusterSnapshot, generation: i64) -> Option<&PveChange> {
+    snapshot
+        .changes
+        .iter()
+        .rfind(|it| it.spec.plan.generation == generation && live::released(it) > 0)
+}
+
+fn rollback_cause(change: &PveChange) -> String {
+    let message = change.status.as_ref().and_then(|status| status.message.as_deref());
+    format!("{}: {}", change.name_any(), message.unwrap_or("the nodes have not confirmed it"))
 }
 
 /// Names the hosts that have not confirmed the stage of the open change.
@@ -220,8 +240,10 @@ impl Rollout<'_> {
             self.consent.give_back(&superseded.name_any());
         }
         if !self.consent.take(&name, shown) {
-            if let Some(cause) = rollback(snapshot, change) {
-                let verdict = "rolled back".to_owned();
+            let last = last_begun(snapshot, change.spec.plan.generation);
+            if let Some(last) = last.filter(|it| it.outcome() == Some(Outcome::RolledBack)) {
+                let verdict = ROLLED_BACK.to_owned();
+                let cause = rollback_cause(last);
                 return Ok(State::Stuck { verdict, cause, grace: Duration::ZERO });
             }
             output::say(if removes_addresses(shown) {

@@ -14,6 +14,7 @@ use super::proposal::{EDITED, propose_file};
 use super::rollout::{self, Rollout};
 use super::user::tests::replying;
 use super::user::{self, Detail, Question};
+use super::waiting::Overlap;
 use crate::exit::{Verdict, settle};
 use crate::fake::{self, Shared};
 use crate::input::Object;
@@ -234,4 +235,20 @@ fn the_end_of_a_rollout_names_the_leftovers_and_no_other_risk() {
     ]);
     let shown = rollout::leftovers(&serde_json::from_value(cluster).unwrap()).to_string();
     assert_eq!(shown, "It stays. It is 5. (SettingLeftover)\n  Next: set it\n");
+}
+
+#[tokio::test]
+async fn an_edit_is_told_from_the_work_that_waited_before_it() {
+    let plan = async |keys| plan_of(with_config(fake::change(7, "NodeRestart"), 8, keys)).await;
+    let present = "totem {\n  config_version: 7\n  token: 9000\n}\n";
+    let waiting = Box::pin(plan("  token: 3000\n")).await;
+    let summary = || "Add link 1".to_owned();
+    for (keys, expected) in [
+        ("  token: 3000\n  join: 60\n", Some(Overlap::Mixed(summary()))),
+        ("  token: 3000\n", Some(Overlap::Beside(summary()))),
+        ("  token: 5000\n", None),
+    ] {
+        let edited = Box::pin(plan(keys)).await;
+        assert_eq!(Overlap::between(&waiting, &edited, present), expected, "{keys}");
+    }
 }

@@ -7,6 +7,7 @@ use pvecm_crds::PveCluster;
 use serde_json::{Value, json};
 
 use super::earlier::{EARLIER, Earlier};
+use super::flags::Style;
 use super::ownership::{self, MANAGER};
 use super::preview::{Preview, Target};
 use super::wait;
@@ -21,10 +22,10 @@ const CLIENT_SIDE_MANAGER: &str = "kubectl-client-side-apply";
 pub(super) async fn write_spec(
     target: &Target<'_>,
     preview: &Preview,
-    is_undo: bool,
+    style: Style,
 ) -> anyhow::Result<Option<PveCluster>> {
     let earlier =
-        preview.live.as_ref().and_then(|live| Earlier::after(live, &preview.edited, is_undo));
+        preview.live.as_ref().and_then(|live| Earlier::after(live, &preview.edited, style));
     let revision = |cluster: &PveCluster| (cluster.uid(), cluster.metadata.generation);
     let write = async || {
         let live = target.live().await?;

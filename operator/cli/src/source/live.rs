@@ -25,7 +25,7 @@ use crate::output::terms;
 const FIND_CLUSTERS: &str = "list all with `kubectl pvecm status -A`, and pass --namespace";
 
 /// A cluster with its hosts and its changes, at one moment.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct ClusterSnapshot {
     pub cluster: PveCluster,
     /// The existing hosts that its spec names or whose `status.cluster` names it.

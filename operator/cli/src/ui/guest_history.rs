@@ -9,9 +9,7 @@ use pvecm_crds::host::{GuestChange, GuestChangeKind, GuestRestore};
 use pvecm_crds::problem::Problem;
 use pvecm_crds::{PveChange, PveClusterSpec, PveHost};
 
-use crate::dialogue::earlier::Earlier;
 use crate::dialogue::editor::Editor;
-use crate::dialogue::flags::Style;
 use crate::dialogue::{measure, rollout, user};
 use crate::exit::{Verdict, refuse};
 use crate::output::render::problems::{clock, now};
@@ -20,7 +18,6 @@ use crate::source::live::{ClusterSnapshot, condition, node_name};
 
 const PLANNED_WITHIN: Duration = Duration::from_secs(20);
 const RESTORED_WITHIN: Duration = Duration::from_mins(3);
-const WRITE_ATTEMPTS: u32 = 4;
 
 /// The changes in one node's history, the newest first.
 #[derive(Debug)]
@@ -108,6 +105,13 @@ pub async fn restore(editor: &Editor, id: &str) -> anyhow::Result<Verdict> {
     let shown = editor.snapshot().await?;
     let (change, offered) = offer(&shown, id)?;
     let guest = label(change);
+    if shown.cluster.spec.rollout.paused {
+        let cluster = format!("{} -n {}", editor.name, editor.namespace);
+        refuse!(
+            "Guest {guest} cannot be restored while the cluster is paused. Run `kubectl pvecm resume \
+             {cluster}`."
+        );
+    }
     output::show(&describe(change, offered, !shown.cluster.spec.plans_repairs()))?;
     if user::confirm(&format!("Restore guest {guest}?"))? != Some(true) {
         refuse!("Nothing was changed.");
@@ -121,30 +125,14 @@ pub async fn restore(editor: &Editor, id: &str) -> anyhow::Result<Verdict> {
         };
         output::briefly(true, editor.store(&before, edit)).await.map(|()| before)
     };
-    let before = Box::pin(beside_other_edits(editor, request)).await?;
+    let before = Box::pin(editor.beside_other_edits(request)).await?;
     let failure = Box::pin(follow(editor, &before, id)).await;
-    Box::pin(beside_other_edits(editor, || withdraw(editor, &before, id))).await?;
+    Box::pin(withdraw(editor, &before, id)).await?;
     if let Some(cause) = failure? {
         refuse!("Guest {guest} is not restored: {cause}");
     }
     output::say(format!("Guest {guest} is restored."))?;
     Ok(Verdict::Fine)
-}
-
-/// Repeats a write of the spec that has failed while another administrator wrote it.
-async fn beside_other_edits<T>(
-    editor: &Editor,
-    write: impl AsyncFn() -> anyhow::Result<T>,
-) -> anyhow::Result<T> {
-    let generation = async || editor.cluster().await.map(|it| it.metadata.generation);
-    for _ in 1..WRITE_ATTEMPTS {
-        let before = generation().await?;
-        let result = write().await;
-        if result.is_ok() || generation().await? == before {
-            return result;
-        }
-    }
-    write().await
 }
 
 /// Returns why the guest is not restored, if it is not.
@@ -181,7 +169,6 @@ async fn follow(
 
 /// A refused request would hold back other changes, and `undo` would offer to take back a finished one.
 async fn withdraw(editor: &Editor, before: &ClusterSnapshot, id: &str) -> anyhow::Result<()> {
-    let now = editor.snapshot().await?;
     let edit = |spec: &mut PveClusterSpec| {
         let repairs = spec.enable_repairs();
         repairs.restore_guests.retain(|it| it != id);
@@ -191,10 +178,7 @@ async fn withdraw(editor: &Editor, before: &ClusterSnapshot, id: &str) -> anyhow
         }
         Ok(())
     };
-    // Another administrator may have edited the spec meanwhile.
-    let is_last = Earlier::of(&now.cluster).last().is_some_and(|it| it.command == user::command());
-    let style = if is_last { Style::Undo } else { Style::Command };
-    output::briefly(true, editor.store_as(style, &now, edit)).await
+    editor.withdraw(edit).await
 }
 
 fn restores(change: &PveChange, id: &str) -> bool {

@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use pvecm_e2e::network::Network::Net1;
 
 use super::site::{SOON, Site};
-use crate::support::{HOSTS, wait_for};
+use crate::support::{CLUSTER, HOSTS, wait_for};
 
 const CONFIGURATION: &str = "/etc/pve/nodes/n2/qemu-server/101.conf";
 const SPEC: &str = "kubectl get pvecluster -o jsonpath='{.items[0].spec}'";
@@ -18,13 +18,16 @@ fn a_button_does_one_thing_and_a_problem_names_the_last_edit() -> Result<()> {
     site.lab.host("n2")?.sh("qm create 101 --name mail && qm start 101")?;
     for step in [
         setting_that_the_spec_lacks,
+        restore_during_a_maintenance,
         link_over_a_dead_cable,
+        link_beside_a_later_edit,
         what_if,
         typo_in_a_storage,
-        restore_during_a_maintenance,
         restore_beside_a_waiting_change,
+        edits_beside_a_waiting_change,
     ] {
-        step(&mut site)?;
+        let state = "pvecmctl status; pvecmctl history; kubectl get pvecluster -o yaml | head -150";
+        step(&mut site).inspect_err(|_| println!("{}", site.server(state).unwrap_or_default()))?;
     }
     site.browser.assert_no_errors()
 }
@@ -45,19 +48,41 @@ fn setting_that_the_spec_lacks(site: &mut Site) -> Result<()> {
     site.server(&format!("! grep 7000 {CONF}")).map(drop)
 }
 
-fn link_over_a_dead_cable(site: &mut Site) -> Result<()> {
-    let before = site.server(SPEC)?;
+fn choose_link(site: &mut Site) -> Result<()> {
     site.browser.click("[href*=AddLink]")?;
     site.browser.click("[value='10.51.0.0/24']")?;
-    site.browser.click("#action button")?;
+    site.browser.click("#action button")
+}
+
+/// Runs a script on the server while the link's change runs.
+fn add_failing_link(site: &mut Site, meanwhile: &str) -> Result<()> {
+    choose_link(site)?;
     site.browser.sees(".question", "Add the link", SOON)?;
     site.lab.host("n2")?.cut(Net1)?;
     site.browser.click("[value=Yes]")?;
+    wait_for(&site.lab, "n1", "grep ring1_addr /etc/corosync/corosync.conf")?;
+    site.server(meanwhile)?;
     site.browser.sees("#run:has(#back) #messages", "The edit is taken back", SOON)?;
     site.browser.sees("#messages", "link 1", SOON)?;
+    site.lab.host("n2")?.heal(Net1)
+}
+
+fn link_over_a_dead_cable(site: &mut Site) -> Result<()> {
+    let before = site.server(SPEC)?;
+    add_failing_link(site, "true")?;
     site.inspect("rolled-back", "#phase")?;
     ensure!(site.server(SPEC)? == before, "the link has stayed in the spec");
-    site.lab.host("n2")?.heal(Net1)?;
+    site.browser.click("#back")
+}
+
+fn link_beside_a_later_edit(site: &mut Site) -> Result<()> {
+    let edit = r#"{"spec": {"notifications": {"delaySeconds": 77}}}"#;
+    add_failing_link(
+        site,
+        &format!("kubectl patch pvecluster {CLUSTER} --type merge -p '{edit}'"),
+    )?;
+    let spec = site.server(SPEC)?;
+    ensure!(spec.contains(":77") && !spec.contains("10.51."), "the spec is {spec}");
     site.browser.click("#back")
 }
 
@@ -89,9 +114,12 @@ fn typo_in_a_storage(site: &mut Site) -> Result<()> {
         "kubectl get pvecluster -o jsonpath='{.items[0].status.problems[*].recentEdits[0].undo}'",
     )?;
     let [_, command, node] = undo.split('`').collect::<Vec<_>>()[..] else { anyhow::bail!(undo) };
-    site.lab.host(node.trim_start_matches(" on "))?.sh(&format!("{command} --yes"))?;
-    site.server("grep 'dir: nas' /etc/pve/storage.cfg && rm /etc/pve/qemu-server/102.conf")
-        .map(drop)
+    site.server(r"printf '\ndir: later\n\tpath /mnt/later\n' >> /etc/pve/storage.cfg")?;
+    let agreed = command.replace(" --delete", " --delete --yes");
+    site.lab.host(node.trim_start_matches(" on "))?.sh(&agreed)?;
+    let storages = site.server("grep ^dir: /etc/pve/storage.cfg | sort")?;
+    ensure!(storages == "dir: later\ndir: nas", "the storages are {storages}");
+    site.server("rm /etc/pve/qemu-server/102.conf").map(drop)
 }
 
 /// Deletes the configuration of the running guest, and agrees to the restore that its problem offers.
@@ -128,4 +156,19 @@ fn restore_beside_a_waiting_change(site: &mut Site) -> Result<()> {
     site.browser.sees("#verdict", "Waiting for approval", SOON)?;
     ensure!(site.server(SPEC)? == before, "the restore has left a trace in the spec");
     site.server(&format!("test -e {CONFIGURATION} && grep 'token: 9000' {CONF}")).map(drop)
+}
+
+/// The revert of the manual edit still waits.
+fn edits_beside_a_waiting_change(site: &mut Site) -> Result<()> {
+    let before = site.server(SPEC)?;
+    choose_link(site)?;
+    site.browser.sees("#run:has(#back)", "also approve a change that waits already", SOON)?;
+    site.inspect("beside-waiting", "#phase")?;
+    ensure!(site.server(SPEC)? == before, "the refused link is in the spec");
+    let edit = r#"{"spec": {"logging": {"debug": "On"}}}"#;
+    site.server(&format!("kubectl patch pvecluster {CLUSTER} --type merge -p '{edit}'"))?;
+    site.server("pvecmctl manual-edit revert --yes 2>&1 | grep 'not applied'")?;
+    println!("{}", site.server("pvecmctl manual-edit keep --yes")?);
+    site.server(&format!("grep 'token: 9000' {CONF} && ! grep 'debug: on' {CONF}"))?;
+    site.server(&format!("{SPEC} | grep :9000 | grep '\"On\"'")).map(drop)
 }

@@ -1,17 +1,15 @@
 //! `kubectl pvecm manual-edit keep|revert`.
 
-use std::collections::BTreeSet;
-
 use anyhow::{Context as _, ensure};
 use pvecm_crds::PveClusterSpec;
 use pvecm_crds::cluster::Drift;
 use pvecm_crds::spec::{Coverage, overlay};
-use serde_json::{Value, json};
 
 use super::undo::Undo;
 use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::EditFlags;
+use crate::dialogue::{merge, waiting};
 use crate::exit::Verdict;
 use crate::source::live::ClusterSnapshot;
 use crate::source::present;
@@ -41,74 +39,32 @@ pub fn keep_present(spec: &mut PveClusterSpec, snapshot: &ClusterSnapshot) -> an
     let description = present::of_cluster(&snapshot.observed()).context(why)?;
     let met = snapshot.cluster.met_spec().unwrap_or_else(|| spec.clone());
     let kept = overlay(&met, &description, Coverage::Stated)?;
-    let mut edited = json!(spec);
-    carry_over(&json!(met), &json!(kept), &mut edited);
-    *spec = serde_json::from_value(edited)?;
-    Ok(())
-}
-
-/// Makes in `target` the changes that lead from `before` to `after`.
-fn carry_over(before: &Value, after: &Value, target: &mut Value) {
-    if before == after {
-        return;
-    }
-    match (before, after, target) {
-        (Value::Object(before), Value::Object(after), Value::Object(target)) => {
-            for name in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
-                let [old, new] = [before, after].map(|it| it.get(name).unwrap_or(&Value::Null));
-                carry_over(old, new, target.entry(name).or_insert(Value::Null));
-            }
-            target.retain(|_, value| !value.is_null());
-        }
-        // An element stays in its place, unless the waiting edit has changed it too.
-        (Value::Array(before), Value::Array(after), Value::Array(target))
-            if before.len() == after.len() =>
-        {
-            for (old, new) in before.iter().zip(after) {
-                if let Some(element) = target.iter_mut().find(|it| *it == old) {
-                    element.clone_from(new);
-                }
-            }
-        }
-        (_, after, target) => target.clone_from(after),
-    }
+    Ok(merge::specs(&met, &kept, spec)?)
 }
 
 /// If the spec has the edited setting, the operator has planned the correction already. Otherwise the
 /// spec gets the value from before the last manual edit.
 pub fn revert(spec: &mut PveClusterSpec, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
-    let observed = snapshot.observed();
-    let has_drift = snapshot.cluster.reported().is_some_and(|status| !status.drift.is_empty());
-    let present = observed.file_in_force().and_then(|file| file.text.as_deref());
-    if let Some((before, after)) = snapshot.edit_report().config_before_manual_edit().zip(present)
-        && !has_drift
-    {
-        return Undo::between(before, after, &observed.hosts)?.edit(spec);
+    if let Some(undo) = last_edit(snapshot) {
+        return undo?.edit(spec);
     }
     let reverts = snapshot.cluster.spec.rollout.drift == Drift::Correct;
     ensure!(
         reverts,
         "the spec only reports manual edits; remove `rollout.drift` with `kubectl pvecm edit`"
     );
-    Ok(())
+    waiting::refuse_more_than_drift(snapshot)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// Why [`revert`] cannot take the last manual edit back, if it cannot.
+pub fn obstacle(snapshot: &ClusterSnapshot) -> Option<String> {
+    Some(last_edit(snapshot)?.err()?.to_string())
+}
 
-    #[test]
-    fn keeping_a_manual_edit_leaves_the_edits_that_wait() {
-        let met =
-            json!({"logging": {"debug": "Off", "toSyslog": true}, "links": [{"priority": 1}]});
-        let kept =
-            json!({"logging": {"debug": "On", "toSyslog": true}, "links": [{"priority": 5}]});
-        let spec = |debug, priority| {
-            json!({"logging": {"debug": debug, "toSyslog": false}, "migration": {"type": "Secure"},
-                "links": [{"priority": priority}, {"number": 2}]})
-        };
-        let mut waiting = spec("Off", 1);
-        carry_over(&met, &kept, &mut waiting);
-        assert_eq!(waiting, spec("On", 5));
-    }
+/// The way back from the last manual edit, unless the cluster differs from its spec.
+fn last_edit(snapshot: &ClusterSnapshot) -> Option<anyhow::Result<Undo>> {
+    let observed = snapshot.observed();
+    let has_drift = snapshot.cluster.reported().is_some_and(|status| !status.drift.is_empty());
+    let before = snapshot.edit_report().config_before_manual_edit().filter(|_| !has_drift)?;
+    Some(Undo::between(before, observed.file_in_force()?.text.as_deref()?, &observed.hosts))
 }

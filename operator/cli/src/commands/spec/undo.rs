@@ -139,8 +139,8 @@ impl Undo {
         if !undo.removes_device() && undo.before.description.spec() == undo.after.description.spec()
         {
             bail!(
-                "the last edit has changed no setting that the spec has a field for; `kubectl pvecm \
-                 history` lists it. Take it back in /etc/pve/corosync.conf, and raise `config_version`"
+                "the spec has no field for what the last edit has changed; take it back in \
+                 /etc/pve/corosync.conf, and raise `config_version`"
             );
         }
         // Finds a value that cannot be restored before anything is shown.

@@ -8,6 +8,7 @@ use pvecm_crds::condition::kind;
 
 use super::buttons::Buttons;
 use super::widgets::{ago, card, notice, plain, prose, table};
+use crate::commands::spec::manual_edit;
 use crate::dialogue::earlier::Earlier;
 use crate::output::render::affected;
 use crate::output::render::problems::{clock, now};
@@ -40,7 +41,9 @@ fn last_edit(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
 /// The manual edits of corosync.conf. The last one can be taken back.
 fn by_hand(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
     let edits = snapshot.edit_report().manual_edits();
-    let can_revert = snapshot.edit_report().config_before_manual_edit().is_some();
+    let obstacle = manual_edit::obstacle(snapshot);
+    let can_revert =
+        obstacle.is_none() && snapshot.edit_report().config_before_manual_edit().is_some();
     let now = now();
     let rows = html! {
         @for (at, edit) in edits.iter().enumerate() {
@@ -56,7 +59,12 @@ fn by_hand(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
             }
         }
     };
-    let content = table(&["Time", "Node", "Difference"], &rows);
+    let content = html! {
+        (table(&["Time", "Node", "Difference"], &rows))
+        @if let Some(why) = obstacle {
+            p.hint { (prose(&format!("No button takes the last one back: {why}."))) }
+        }
+    };
     html! { @if !edits.is_empty() { (card("manual-edits", "Manual edits of corosync.conf", &content)) } }
 }
 

@@ -68,7 +68,7 @@ fn list(
                         strong { "Next step " }
                         @if let Some(offer) = offer_for(snapshot, problem).filter(|_| buttons.are_shown()) {
                             (buttons.one(Action::from(Kind::RestoreGuest).with("offer", offer)))
-                            " shows the configuration that was deleted, and asks you first."
+                            " brings the deleted configuration back, and asks you first."
                         } @else {
                             (buttons.next_step(problem))
                         }
