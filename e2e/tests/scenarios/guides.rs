@@ -203,6 +203,7 @@ fn maintains(reader: &mut Reader<'_>) -> Result<()> {
     reader.sees("maintenance end", "has ended")?;
     reader.types("status prod --history")?;
     reader.sees("repair prod", "Healthy")?;
+    reader.sees("get pveclusters -n NAMESPACE", CLUSTER)?;
     reader.sees("pvecmctl repair", "Healthy")
 }
 
@@ -240,7 +241,7 @@ fn loses_two(reader: &mut Reader<'_>) -> Result<()> {
         lab.host(name)?.boot()?;
         wait_standalone(lab, name)?;
     }
-    reader.types("host back n2")?;
+    ask(lab, &["host", "back", "n2"])?;
     ask(lab, &["node", "add", "n2", "--yes"])?;
     wait_votes(&lab.host("n1")?, (2, 2))?;
     crate::recovery::take_back(lab, "n3")?;

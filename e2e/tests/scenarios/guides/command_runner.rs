@@ -36,9 +36,12 @@ const ELSEWHERE: [&str; 15] = [
     "sqlite3 ",
 ];
 
-/// `ssh::everyday`, `ssh::repairs`, `host_edits`, `file_history`, `maintenance` and `health` run these
-/// commands, with their own names. They need SSH, a fourth node, a broken cluster, ifupdown2 or a mail server.
-const NEED_MORE: [&str; 17] = [
+/// `ssh::everyday`, `ssh::repairs`, `host_edits`, `file_history`, `maintenance`, `health`, `guest_import` and
+/// `outside_copy` run these commands, with their own names.
+/// They need SSH, a fourth node, a broken cluster, ifupdown2 or a mail server.
+const NEED_MORE: [&str; 19] = [
+    " --accept-loss ",
+    "pvecm-agent copy write",
     "pvecmctl accept ",
     "maintenance abort",
     "maintenance resume",
