@@ -26,8 +26,8 @@ fn a_button_does_one_thing_and_a_problem_names_the_last_edit() -> Result<()> {
         restore_beside_a_waiting_change,
         edits_beside_a_waiting_change,
     ] {
-        let state = "pvecmctl status; pvecmctl history; kubectl get pvecluster -o yaml | head -150";
-        step(&mut site).inspect_err(|_| println!("{}", site.server(state).unwrap_or_default()))?;
+        let state = format!("pvecmctl status; pvecmctl history; {SPEC}");
+        step(&mut site).inspect_err(|_| println!("{}", site.server(&state).unwrap_or_default()))?;
     }
     site.browser.assert_no_errors()
 }
@@ -59,9 +59,12 @@ fn add_failing_link(site: &mut Site, meanwhile: &str) -> Result<()> {
     choose_link(site)?;
     site.browser.sees(".question", "Add the link", SOON)?;
     site.lab.host("n2")?.cut(Net1)?;
+    let number = site.server("kubectl get pvechanges -o name")?.lines().count() + 1;
     site.browser.click("[value=Yes]")?;
-    wait_for(&site.lab, "n1", "grep ring1_addr /etc/corosync/corosync.conf")?;
-    site.server(meanwhile)?;
+    let wait = format!("kubectl wait pvechange/{CLUSTER}-{number} --timeout=120s");
+    site.server(&format!(
+        "{wait} --for=create; {wait} --for=jsonpath={{.status.releasedStage}}=1; {meanwhile}"
+    ))?;
     site.browser.sees("#run:has(#back) #messages", "The edit is taken back", SOON)?;
     site.browser.sees("#messages", "link 1", SOON)?;
     site.lab.host("n2")?.heal(Net1)

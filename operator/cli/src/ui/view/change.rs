@@ -235,7 +235,7 @@ pub fn diff(diff: &str, is_open: bool) -> Markup {
         diff.lines().enumerate().map(|(at, line)| (class(at, line), line)).collect();
     let count = |wanted: &str| lines.iter().filter(|(class, _)| *class == wanted).count();
     html! {
-        @if !diff.is_empty() {
+        @if count("added") + count("removed") > 0 {
             details open[is_open] {
                 summary { "Diff (" (count("added")) " added, " (count("removed")) " removed)" }
                 pre.lines tabindex="0" { @for (class, line) in &lines { span.(class) { (line) "\n" } } }
