@@ -43,7 +43,6 @@ fn every_documented_command_works() -> Result<()> {
         loses_one,
         loses_two,
         replaces,
-        prepares_a_merge,
         trades_a_node_for_a_witness,
         creates_a_certificate_secret,
         loses_one_and_the_witness,
@@ -255,18 +254,6 @@ fn replaces(reader: &mut Reader<'_>) -> Result<()> {
     wait_reduced_to(lab, 2)?;
     replace_machine(lab, "n2")?;
     wait_three_members(lab)
-}
-
-/// `guest_import::` tests the merge itself.
-fn prepares_a_merge(reader: &mut Reader<'_>) -> Result<()> {
-    let steps = [(r#"["nas"]"#, "LiveAlone", true), ("PutAway", "PutAway", false)];
-    for (words, after_removal, imports) in steps {
-        reader.types(words)?;
-        let spec = get(reader.lab, &["pvehost", "n3"])?["spec"].take();
-        let after = spec["afterRemoval"].as_str().unwrap_or("PutAway");
-        ensure!(after == after_removal && (spec["importGuests"] == true) == imports, "{spec}");
-    }
-    Ok(())
 }
 
 fn trades_a_node_for_a_witness(reader: &mut Reader<'_>) -> Result<()> {
