@@ -99,7 +99,7 @@ impl FileEdits {
         }
         if is_conf {
             self.earlier_config =
-                String::from_utf8(old).ok().filter(|it| it.len() <= LONGEST_CONFIG);
+                String::from_utf8(old.clone()).ok().filter(|it| it.len() <= LONGEST_CONFIG);
         }
         let edit = FileEdit {
             path: path.clone(),
@@ -112,7 +112,7 @@ impl FileEdits {
                 .map(|key| escape::line(key).chars().take(128).collect())
                 .collect(),
             digest: is_conf.then(|| Digest::of(&new).to_string()),
-            undo: undo(version, before.as_ref(), &keys, host),
+            undo: undo(version, before.as_ref(), (&keys, &old), host),
         };
         let is_whole_file = |it: &&mut FileEdit| it.path == *path && !it.undo.contains(ENTRY);
         for earlier in self.edits.iter_mut().filter(is_whole_file).filter(|_| !is_conf) {
@@ -127,10 +127,18 @@ impl FileEdits {
     }
 }
 
-/// The command that restores these entries of a file as a version has them, and no others.
-pub(crate) fn restore_entries(path: &str, number: i64, keys: &[String]) -> Option<String> {
+/// The command that restores these entries of a file as a version with the content `old` has them.
+pub(crate) fn restore_entries(
+    path: &str,
+    number: i64,
+    keys: &[String],
+    old: &[u8],
+) -> Option<String> {
     let restore = restore_file(path, number);
-    let of_entry = |key: &String| format!("{restore}{ENTRY}{} --delete", shell::word(key));
+    let of_entry = |key: &String| {
+        let deletion = if entries::named(path, &[old], key).is_empty() { " --delete" } else { "" };
+        format!("{restore}{ENTRY}{}{deletion}", shell::word(key))
+    };
     let command = keys.iter().map(of_entry).collect::<Vec<_>>().join(" && ");
     let fits = (1..=LONGEST_COMMAND).contains(&command.len());
     (fits && entries::RESTORABLE.contains(&path)).then_some(command)
@@ -144,13 +152,18 @@ fn restore_file(path: &str, number: i64) -> String {
 }
 
 /// The numbers of versions differ between the hosts, so the command names this one.
-fn undo(version: &Version, before: Option<&Version>, keys: &[String], host: &str) -> String {
+fn undo(
+    version: &Version,
+    before: Option<&Version>,
+    (keys, old): (&[String], &[u8]),
+    host: &str,
+) -> String {
     let before = before.filter(|it| it.kind == Kind::File);
     let number = before.map_or(version.id - 1, |it| it.id);
     let deletion = if before.is_some() { "" } else { " --delete" };
     let whole = || restore_file(&version.path, number) + deletion;
     let command =
-        format!("`{}`", restore_entries(&version.path, number, keys).unwrap_or_else(whole));
+        format!("`{}`", restore_entries(&version.path, number, keys, old).unwrap_or_else(whole));
     match Topic::of(&version.path) {
         // Only the operator knows whether one of its changes has made the edit.
         Some(Topic::Corosync) => "run `pvecmctl history`, which prints the step".to_owned(),

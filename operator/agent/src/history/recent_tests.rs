@@ -156,7 +156,7 @@ fn an_edit_of_a_setting_is_listed_with_its_keys_and_its_way_back() {
     let typo = edit("storage.cfg", ["nfs: nas\n\tserver secret\n", "nfs: nsa\n\tserver secret\n"]);
     assert_eq!(typo.keys, ["nfs:nas", "nfs:nsa"]);
     assert!(typo.undo.starts_with("run `pvecmctl files restore /etc/pve/storage.cfg --version "));
-    assert!(typo.undo.contains(" --entry nfs:nas --delete && "), "{typo:?}");
+    assert!(typo.undo.contains(" --entry nfs:nas && "), "{typo:?}");
     assert!(typo.undo.contains(" --entry nfs:nsa --delete`"), "{typo:?}");
     let created = edit("datacenter.cfg", ["keyboard: de\n"; 2]);
     assert!(created.undo.contains("files restore") && created.undo.contains(" --delete`"));

@@ -49,7 +49,7 @@ proptest! {
     #[test]
     fn the_name_of_a_storage_in_a_recent_edit_stays_one_word(name in NAME) {
         let entry = format!("nfs:{name}");
-        let command = restore_entries("storage.cfg", 7, std::slice::from_ref(&entry)).unwrap();
+        let command = restore_entries("storage.cfg", 7, std::slice::from_ref(&entry), b"").unwrap();
         let expected = ["/etc/pve/storage.cfg", "--version", "7", "--entry", &entry, "--delete"];
         prop_assert_eq!(&words(&command)[3..], expected);
     }
