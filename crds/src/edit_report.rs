@@ -71,6 +71,7 @@ impl<'a> EditReport<'a> {
     fn is_manual(&self, edit: &FileEdit) -> bool {
         let has_begun = |change: &&&PveChange| {
             change.status.as_ref().is_some_and(|status| status.released_stage > 0)
+                && !change.spec.plan.keeps_config()
         };
         let stages = self.changes.iter().filter(has_begun).flat_map(|it| &it.spec.plan.stages);
         let mut written = stages.flat_map(|stage| stage.back.iter().chain([&stage.config]));

@@ -40,6 +40,20 @@ impl Plan {
         Digest::of(&serde_json::to_vec(self).expect("a plan has only numbers, strings and lists"))
     }
 
+    /// Whether corosync.conf stays as it is. The stages then only quote that file, with any manual edit.
+    pub fn keeps_config(&self) -> bool {
+        let is_parent =
+            |parent: &Parent| self.stages.iter().all(|it| it.config.digest == parent.digest);
+        self.parent.as_ref().is_some_and(is_parent)
+    }
+
+    /// Whether the plan restores files of /etc/pve from a host's history.
+    pub fn restores_files(&self) -> bool {
+        let hosts = self.stages.iter().flat_map(|stage| &stage.actions);
+        let mut actions = hosts.flat_map(|host| &host.actions);
+        actions.any(|it| matches!(it, Action::Repair(RepairAction::RestoreFiles { .. })))
+    }
+
     /// Whether the plan adds a link while the existing ones fail.
     pub fn adds_rescue_link(&self) -> bool {
         let hosts = self.stages.iter().flat_map(|stage| &stage.actions);

@@ -99,12 +99,14 @@ pub fn observed_with_unreadable<'a>(
     let ended = changes.iter().copied().filter(|change| change.outcome().is_some());
     let reserved = self::texts(ended).values().map(|text| text.version).max();
     let number = |n: Option<i64>| u64::try_from(n.unwrap_or(0)).unwrap_or(0);
+    let writing: Vec<_> =
+        changes.iter().copied().filter(|it| !it.spec.plan.keeps_config()).collect();
     let mut observed = ObservedCluster {
         hosts: views,
         last_change: ChangeNumber(number(highest)),
         obeyed_generation: obeyed_generation(&ledgers, uid),
         reserved_version: ConfigVersion(number(reserved)),
-        left: left(changes, uid),
+        left: left(&writing, uid),
         met: None,
         met_links: BTreeSet::new(),
         met_datacenter: BTreeMap::new(),
@@ -114,7 +116,7 @@ pub fn observed_with_unreadable<'a>(
         left_datacenter: left_datacenter(changes, uid),
     };
     use_members_inventory_after_manual_separation(&mut observed, &missing);
-    observed.left = written_by_unfinished_change(changes, uid, &observed).or(observed.left);
+    observed.left = written_by_unfinished_change(&writing, uid, &observed).or(observed.left);
     observed.lent = lent(changes, uid, &observed);
     observed
 }

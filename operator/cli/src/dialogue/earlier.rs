@@ -7,7 +7,7 @@ use std::ops::RangeBounds;
 
 use kube::ResourceExt as _;
 use pvecm_core::ids::Digest;
-use pvecm_crds::change::{Action, Outcome, RepairAction};
+use pvecm_crds::change::Outcome;
 use pvecm_crds::condition::kind;
 use pvecm_crds::spec::file::without_pause;
 use pvecm_crds::spec::way_back;
@@ -178,11 +178,7 @@ pub(super) fn has_acted(now: &ClusterSnapshot, generations: impl RangeBounds<i64
         now.changes.iter().filter(|it| generations.contains(&it.spec.plan.generation));
     changes.any(|change| {
         let is_taken_back = change.outcome() == Some(Outcome::RolledBack);
-        let hosts = change.spec.plan.stages.iter().flat_map(|stage| &stage.actions);
-        let restores_files = hosts
-            .flat_map(|host| &host.actions)
-            .any(|it| matches!(it, Action::Repair(RepairAction::RestoreFiles { .. })));
-        !restores_files && live::released(change) > i32::from(is_taken_back)
+        !change.spec.plan.restores_files() && live::released(change) > i32::from(is_taken_back)
     })
 }
 

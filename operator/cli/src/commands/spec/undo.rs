@@ -90,6 +90,9 @@ impl Undo {
         if changes[0].spec.plan.parent.is_none() {
             bail!("{name} has created the cluster; see `kubectl pvecm node remove --help`");
         }
+        if changes.iter().all(|it| it.spec.plan.restores_files()) {
+            bail!("{name} has only restored files; see `pvecmctl files log` on a node");
+        }
         let mut actions = stages().flat_map(|stage| &stage.actions).flat_map(|host| &host.actions);
         if actions.any(|it| matches!(it, Action::WriteDatacenterConfig { .. })) {
             bail!(
