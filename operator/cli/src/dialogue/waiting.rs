@@ -80,8 +80,14 @@ pub(super) fn refuse_mixed(snapshot: &ClusterSnapshot, summary: &str) -> anyhow:
 
 /// Refuses the revert of a manual edit, if an edit of the spec waits for approval too.
 pub fn refuse_more_than_drift(snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
+    let others = beyond_drift(snapshot)?;
+    if others.is_empty() { Ok(()) } else { refuse_mixed(snapshot, &others.join(", ")) }
+}
+
+/// What the edits of the spec ask for since the cluster last matched it.
+pub fn beyond_drift(snapshot: &ClusterSnapshot) -> anyhow::Result<Vec<String>> {
     let Some((met, present)) = snapshot.cluster.met_spec().zip(present(snapshot)) else {
-        return Ok(());
+        return Ok(Vec::new());
     };
     let plan_for = |spec: PveClusterSpec| {
         let mut assumed = snapshot.clone();
@@ -91,6 +97,5 @@ pub fn refuse_more_than_drift(snapshot: &ClusterSnapshot) -> anyhow::Result<()> 
     };
     let revert = effects(&plan_for(met)?, &present);
     let all = effects(&plan_for(snapshot.cluster.spec.clone())?, &present);
-    let others: Vec<&str> = all.difference(&revert).map(String::as_str).collect();
-    if others.is_empty() { Ok(()) } else { refuse_mixed(snapshot, &others.join(", ")) }
+    Ok(all.difference(&revert).cloned().collect())
 }

@@ -123,7 +123,7 @@ impl Task {
                 return Box::pin(output::briefly(true, accept::store(&editor, &args))).await;
             }
             Self::KeepEdit => {
-                return Box::pin(editor.propose(flags, manual_edit::keep_present)).await;
+                return Box::pin(editor.propose(flags, manual_edit::keep(true))).await;
             }
             Self::RevertEdit => return Box::pin(editor.propose(flags, manual_edit::revert)).await,
             Self::AddLink(network) => {

@@ -24,6 +24,7 @@ fn a_button_does_one_thing_and_a_problem_names_the_last_edit() -> Result<()> {
         what_if,
         typo_in_a_storage,
         restore_beside_a_waiting_change,
+        keep_after_a_revert,
         edits_beside_a_waiting_change,
     ] {
         let state = format!("pvecmctl status; pvecmctl history; {SPEC}");
@@ -118,7 +119,7 @@ fn typo_in_a_storage(site: &mut Site) -> Result<()> {
     )?;
     let [_, command, node] = undo.split('`').collect::<Vec<_>>()[..] else { anyhow::bail!(undo) };
     site.server(r"printf '\ndir: later\n\tpath /mnt/later\n' >> /etc/pve/storage.cfg")?;
-    let agreed = command.replace(" --delete", " --delete --yes");
+    let agreed = command.replace(" && ", " --yes && ") + " --yes";
     site.lab.host(node.trim_start_matches(" on "))?.sh(&agreed)?;
     let storages = site.server("grep ^dir: /etc/pve/storage.cfg | sort")?;
     ensure!(storages == "dir: later\ndir: nas", "the storages are {storages}");
@@ -158,20 +159,39 @@ fn restore_beside_a_waiting_change(site: &mut Site) -> Result<()> {
     site.finish("is restored")?;
     site.browser.sees("#verdict", "Waiting for approval", SOON)?;
     ensure!(site.server(SPEC)? == before, "the restore has left a trace in the spec");
+    site.server("pvecmctl history | tr -s ' \\n' ' ' | grep 'totem.token from 3000 to 9000'")?;
+    site.server("pvecmctl accept SingleLink")?;
+    site.browser.sees("#waiting", "Decline, and keep the manual edit", SOON)?;
     site.server(&format!("test -e {CONFIGURATION} && grep 'token: 9000' {CONF}")).map(drop)
 }
 
 /// The revert of the manual edit still waits.
+fn keep_after_a_revert(site: &mut Site) -> Result<()> {
+    site.browser.click("#waiting [formaction*=KeepEdit]")?;
+    site.browser.sees("#run:has(.question)", "totem.token: 9000", SOON)?;
+    site.inspect("keep", "#phase")?;
+    site.server("pvecmctl manual-edit revert --yes")?;
+    site.browser.click("[value=Yes]")?;
+    site.browser.sees("#run:has(#back)", "reverted or kept the manual edit meanwhile", SOON)?;
+    site.browser.click("#back")
+}
+
 fn edits_beside_a_waiting_change(site: &mut Site) -> Result<()> {
+    edit_conf(site, r"s/token: \d+/token: 9000/")?;
+    site.browser.sees("#verdict", "Waiting for approval", SOON)?;
+    site.browser.click(".tabs [href^=changes]")?;
+    site.browser.sees("#manual-edits", "Revert all that differs", SOON)?;
+    site.inspect("revert-all", "#verdict")?;
+    site.browser.click(".tabs [href^=status]")?;
     let before = site.server(SPEC)?;
     choose_link(site)?;
     site.browser.sees("#run:has(#back)", "also approve a change that waits already", SOON)?;
     site.inspect("beside-waiting", "#phase")?;
     ensure!(site.server(SPEC)? == before, "the refused link is in the spec");
-    let edit = r#"{"spec": {"logging": {"debug": "On"}}}"#;
+    let edit = r#"{"spec": {"logging": {"debug": "Enabled"}}}"#;
     site.server(&format!("kubectl patch pvecluster {CLUSTER} --type merge -p '{edit}'"))?;
     site.server("pvecmctl manual-edit revert --yes 2>&1 | grep 'not applied'")?;
     println!("{}", site.server("pvecmctl manual-edit keep --yes")?);
     site.server(&format!("grep 'token: 9000' {CONF} && ! grep 'debug: on' {CONF}"))?;
-    site.server(&format!("{SPEC} | grep :9000 | grep '\"On\"'")).map(drop)
+    site.server(&format!("{SPEC} | grep :9000 | grep Enabled")).map(drop)
 }

@@ -1,6 +1,9 @@
 //! `kubectl pvecm manual-edit keep|revert`.
 
+use std::cell::Cell;
+
 use anyhow::{Context as _, ensure};
+use kube::ResourceExt as _;
 use pvecm_crds::PveClusterSpec;
 use pvecm_crds::cluster::Drift;
 use pvecm_crds::spec::{Coverage, overlay};
@@ -10,7 +13,8 @@ use crate::connection::Connection;
 use crate::dialogue::editor::Editor;
 use crate::dialogue::flags::EditFlags;
 use crate::dialogue::{merge, waiting};
-use crate::exit::Verdict;
+use crate::exit::{Verdict, refuse};
+use crate::output;
 use crate::source::live::ClusterSnapshot;
 use crate::source::present;
 
@@ -26,15 +30,44 @@ pub enum Command {
 impl Command {
     pub async fn run(self, connection: &Connection) -> anyhow::Result<Verdict> {
         match &self {
-            Self::Keep(flags) => Editor::edit(connection, flags, keep_present).await,
+            Self::Keep(flags) => Editor::edit(connection, flags, keep(false)).await,
             Self::Revert(flags) => Editor::edit(connection, flags, revert).await,
         }
     }
 }
 
+/// The edit that keeps the manual edits, and names them. It fails once those that the user has seen are
+/// gone, because somebody else may revert them during the question.
+pub fn keep(
+    was_seen: bool,
+) -> impl Fn(&mut PveClusterSpec, &ClusterSnapshot) -> anyhow::Result<()> {
+    let was_seen = Cell::new(was_seen);
+    move |spec, snapshot| {
+        let before = spec.clone();
+        keep_present(spec, snapshot)?;
+        let drift = snapshot.cluster.reported().map_or(&[][..], |status| &status.drift);
+        let exists = *spec != before || !drift.is_empty();
+        if was_seen.replace(exists) && !exists {
+            let name = snapshot.cluster.name_any();
+            refuse!(
+                "not applied: somebody has reverted or kept the manual edit meanwhile; `kubectl pvecm \
+                 history {name}` shows which"
+            );
+        }
+        for it in drift {
+            output::note(format!(
+                "keeping {}: {}",
+                it.key,
+                it.pmxcfs.as_deref().unwrap_or("unset")
+            ));
+        }
+        Ok(())
+    }
+}
+
 /// Gives each field that the spec sets its present value. The others stay unmanaged, and an edit of the
 /// spec that still waits stays too.
-pub fn keep_present(spec: &mut PveClusterSpec, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
+fn keep_present(spec: &mut PveClusterSpec, snapshot: &ClusterSnapshot) -> anyhow::Result<()> {
     let why = "no node with quorum runs a readable corosync.conf; run `kubectl pvecm status`";
     let description = present::of_cluster(&snapshot.observed()).context(why)?;
     let met = snapshot.cluster.met_spec().unwrap_or_else(|| spec.clone());

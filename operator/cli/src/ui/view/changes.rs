@@ -42,8 +42,10 @@ fn last_edit(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
 fn by_hand(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
     let edits = snapshot.edit_report().manual_edits();
     let obstacle = manual_edit::obstacle(snapshot);
-    let can_revert =
-        obstacle.is_none() && snapshot.edit_report().config_before_manual_edit().is_some();
+    let has_drift = snapshot.cluster.reported().is_some_and(|status| !status.drift.is_empty());
+    let can_revert = !has_drift
+        && obstacle.is_none()
+        && snapshot.edit_report().config_before_manual_edit().is_some();
     let now = now();
     let rows = html! {
         @for (at, edit) in edits.iter().enumerate() {
@@ -61,6 +63,9 @@ fn by_hand(buttons: Buttons<'_>, snapshot: &ClusterSnapshot) -> Markup {
     };
     let content = html! {
         (table(&["Time", "Node", "Difference"], &rows))
+        @if has_drift && buttons.are_shown() {
+            p.buttons { (buttons.labelled("Revert all that differs from the spec", Kind::RevertEdit.into())) }
+        }
         @if let Some(why) = obstacle {
             p.hint { (prose(&format!("No button takes the last one back: {why}."))) }
         }

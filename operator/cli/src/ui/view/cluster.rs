@@ -159,7 +159,14 @@ fn drift(buttons: Buttons<'_>, drift: &[Drifted]) -> Markup {
     let content = html! {
         (table(&header, &rows))
         @if buttons.are_shown() {
-            p.buttons { (buttons.one(Kind::KeepEdit)) (buttons.one(Kind::RevertEdit)) }
+            p.buttons {
+                @if drift.len() == 1 {
+                    (buttons.one(Kind::KeepEdit)) (buttons.one(Kind::RevertEdit))
+                } @else {
+                    (buttons.labelled("Keep all", Kind::KeepEdit.into()))
+                    (buttons.labelled("Revert all", Kind::RevertEdit.into()))
+                }
+            }
         }
     };
     card("drift", "Manual edits (drift)", &content)

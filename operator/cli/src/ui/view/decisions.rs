@@ -12,6 +12,7 @@ use super::changes;
 use super::widgets::{card, plain, prose};
 use crate::commands::maintenance::open_run;
 use crate::dialogue::earlier::Earlier;
+use crate::dialogue::waiting::beyond_drift;
 use crate::output::render::affected;
 use crate::source::live::ClusterSnapshot;
 use crate::ui::action::Kind;
@@ -83,11 +84,13 @@ fn decline(buttons: Buttons<'_>, snapshot: &ClusterSnapshot, status: &PveCluster
     let met = status.met.as_ref().map(|met| met.generation);
     let repairs = snapshot.cluster.spec.repairs.as_ref();
     let is_requested = repairs.is_some_and(|repairs| !repairs.restore_guests.is_empty());
+    let only_reverts =
+        !status.drift.is_empty() && beyond_drift(snapshot).is_ok_and(|others| others.is_empty());
     if !is_requested && snapshot.state().is_ok_and(|state| state.has_open_repair()) {
         hint(
             "A repair is proposed for as long as its fault exists. It starts only if you approve it.",
         )
-    } else if met.is_some_and(|met| earlier.count_after(met) == 1) {
+    } else if met.is_some_and(|met| earlier.count_after(met) == 1) && !only_reverts {
         buttons.one(Kind::Decline)
     } else if status.drift.is_empty() {
         hint("To decline it, take back the edit of the spec that asks for it.")
