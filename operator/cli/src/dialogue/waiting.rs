@@ -25,9 +25,10 @@ pub(super) enum Overlap {
 
 impl Overlap {
     pub fn of(preview: &Preview) -> Option<Self> {
-        let met = preview.live.as_ref()?.reported()?.met.as_ref()?;
-        // An edit that is half done needs a correction, whatever else waits.
-        if preview.keeps_spec() || has_acted(&preview.edited, met.generation + 1..) {
+        let status = preview.live.as_ref()?.reported()?;
+        // An edit that is half done may need a correction, which shares work with its rest.
+        let is_half_done = has_acted(&preview.edited, status.met.as_ref()?.generation + 1..);
+        if preview.keeps_spec() || is_half_done && status.drift.is_empty() {
             return None;
         }
         preview.answer.plan.as_ref()?.waits.as_ref()?;

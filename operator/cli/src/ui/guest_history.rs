@@ -71,7 +71,9 @@ fn offer<'a>(
             return Ok((change, offer));
         }
     }
-    refuse!("No node offers this version any more. Choose it again under Guests.")
+    refuse!(
+        "The guest was edited meanwhile, or no node has this version. Choose it again under Guests."
+    )
 }
 
 fn describe(change: &GuestChange, offer: &GuestRestore, enables_repairs: bool) -> Text {

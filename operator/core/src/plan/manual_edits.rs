@@ -10,7 +10,7 @@ use crate::change::ConfText;
 use crate::conf::{Document, Flat, flat};
 use crate::ids::Digest;
 use crate::pve::datacenter::{Traffic, TransferWish};
-use crate::situation::desired::DesiredCluster;
+use crate::situation::desired::{DesiredCluster, Drift};
 use crate::situation::observed::ObservedCluster;
 
 /// Returns whether every difference between this configuration and the spec is a manual edit since
@@ -41,12 +41,27 @@ pub(crate) fn edited(
     text: &ConfText,
 ) -> Edited {
     let needed_no_change = observed.obeyed_generation.is_some_and(|last| last < desired.generation);
-    let before = match (&observed.left, met(desired, observed)) {
+    let met = met(desired, observed);
+    // With the spec that was met, the last change may have reverted only some of the edits.
+    let was_reverting =
+        desired.rollout.drift == Drift::Correct && met.is_some_and(|it| it != text.digest);
+    let before = match (&observed.left, met) {
         // The common case: the file is unchanged since the last change.
-        (Some(left), _) if left.digest == text.digest => return Edited::default(),
+        (Some(left), _) if left.digest == text.digest && !was_reverting => {
+            return Edited::default();
+        }
         // The spec has taken over a manual edit, so the file of the last change no longer counts.
-        (Some(_), Some(met)) if needed_no_change && met != text.digest => BTreeMap::new(),
-        (Some(left), _) => wishes(desired, observed, left),
+        (Some(left), Some(met))
+            if needed_no_change && ![met, left.digest].contains(&text.digest) =>
+        {
+            BTreeMap::new()
+        }
+        // Other keys than options, such as votes, may be left over from a repair.
+        (Some(left), _) => {
+            let mut own = wishes(desired, observed, left);
+            own.retain(|key, _| !(was_reverting && is_option(key)));
+            own
+        }
         // The cluster was adopted, and the operator has not changed it since.
         (None, Some(met)) if met != text.digest => BTreeMap::new(),
         (None, _) => return Edited::default(),
@@ -54,6 +69,13 @@ pub(crate) fn edited(
     let mut wanted = wishes(desired, observed, text);
     wanted.retain(|key, value| before.get(key) != Some(value));
     Edited { text: flat(&Document::parse(text.text.as_bytes())), wanted }
+}
+
+/// Whether a key is directly in the section `totem` or `logging`.
+fn is_option(key: &str) -> bool {
+    key.split_once('.').is_some_and(|(section, name)| {
+        ["totem", "logging"].contains(&section) && !name.contains('.')
+    })
 }
 
 /// Returns whether the last change left each of these lines matching the spec, so that a plan would

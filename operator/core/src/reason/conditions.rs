@@ -271,7 +271,7 @@ reasons! {
               pvecm-operator reverts managed settings with a normal change, and syncs a host's disk and \
               daemon with /etc/pve. It does not while `rollout.drift` is Report or the cluster is \
               paused. Settings that the spec does not manage keep their values in /etc/pve. To \
-              keep an edit, add it to the spec."
+              keep an edit, run `kubectl pvecm manual-edit keep`."
     }
     DriftReported {
         means: "A managed setting, or one host's corosync.conf or running daemon, was changed \

@@ -119,7 +119,7 @@ fn controls(buttons: Buttons<'_>, run: &Transcript, screen: &Screen<'_>) -> Mark
             },
             Phase::Succeeded | Phase::Unfinished => {
                 p.buttons {
-                    @if run.phase == Phase::Unfinished && kind == Kind::AddLink {
+                    @if run.phase == Phase::Unfinished && kind == Kind::AddLink && !is_about_plan {
                         (buttons.labelled("Choose another network", run.action.clone()))
                     }
                     a #back .button href=(address(View::STATUS)) { "Back to the cluster" }

@@ -204,6 +204,24 @@ fn a_second_manual_edit_is_recognised_after_the_first_was_kept() {
 }
 
 #[test]
+fn a_manual_edit_stays_one_after_the_revert_of_another() {
+    let mut world = managed();
+    world.desired.logging.debug = Some(Debugging::Off);
+    let digest = world.observed.file_in_force().unwrap().digest;
+    world.observed.met = Some(LastSynced { generation: 1, digest });
+    world.rewrite(|text| text.replace("token_coefficient: 125", "token_coefficient: 300"));
+    world.rewrite(|text| text.replace("debug: off", "debug: on"));
+    let edited = |world: &World| {
+        let found = crate::plan::drift::differences(&world.desired, &world.observed);
+        found.into_iter().map(|it| it.key).collect::<Vec<_>>()
+    };
+    assert_eq!(edited(&world), ["logging.debug", "totem.token_coefficient"]);
+    let first = proven(&world);
+    projection::apply(&mut world.observed, &first.stages);
+    assert_eq!(edited(&world), ["logging.debug"]);
+}
+
+#[test]
 fn report_mode_still_applies_a_spec_change() {
     let mut world = managed();
     world.desired.rollout.drift = Drift::Report;
