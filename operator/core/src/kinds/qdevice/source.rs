@@ -126,6 +126,10 @@ fn reached_at(
 ) -> Result<IpAddr, Obstacle> {
     match (stated, &view.addresses[..]) {
         (Some(stated), addresses) if addresses.contains(&stated) => Ok(stated),
+        (Some(_), []) if !view.connected => Obstacle::stop(
+            Cause::HostNotConnected,
+            format!("the agent of the witness {witness} has not reported; enrol it"),
+        ),
         (Some(stated), _) => Obstacle::stop(
             Cause::AddressNotOnHost,
             format!(

@@ -3,6 +3,7 @@
 pub(crate) mod guard;
 pub(crate) mod links;
 pub(crate) mod logging;
+pub(crate) mod mtu;
 pub(crate) mod obsolete_keys;
 pub(crate) mod totem;
 pub(crate) mod unset;

@@ -49,6 +49,11 @@ pub(crate) const STATES: &[(Cause, State)] = &[
     (Cause::AddressInUse, || moving(|case| case.world.desired.links[0].network = None)),
     (Cause::InterfaceInUse, || propose(Case::raising_the_mtu().situation()).obstacle),
     (Cause::InterfaceUnusable, || Case::obstacle_on_interface("eth9")),
+    (Cause::MtuTooLarge, || {
+        let mut world = World::running(3, &[0]);
+        world.desired.totem.mtu_bytes = Some(1501);
+        propose(world.situation()).obstacle
+    }),
     (Cause::SearchRunning, || proposal(&Case::moving(), |_, _| None).0.obstacle),
     (Cause::HostRefusesEdit, || {
         let refusing = |_, answer| Some(Rehearsal { refusals: vec!["no".to_owned()], ..answer });

@@ -610,6 +610,12 @@ causes! {
         act: "Name one of the interfaces that the message lists. If a node has another name for the \
             interface, give it its address in that network yourself."
     }
+    MtuTooLarge: Lasting {
+        means: "The fixed MTU of corosync is above that of a link's interface in /etc/network/interfaces. \
+            An interface without an MTU there counts as 1500 bytes.",
+        prevents: "Large messages would be lost. The next large write would stall /etc/pve on all nodes.",
+        act: "Set `totem.mtuBytes` to 0. corosync then discovers the MTU of each path, also with jumbo frames."
+    }
     NameInUse: Lasting {
         means: "A node is to be renamed, and something that the rename cannot change uses its \
             name.",
