@@ -54,6 +54,7 @@ table! {
 fn a_new_machine_and_a_rename_pass_the_check_and_work() -> Result<()> {
     let lab = four_hosts("git-right")?;
     let git = running(&lab)?;
+    harmful_settings_fail_the_check(&git)?;
     git.list_hosts(&FOUR)?;
     git.list_nodes(&FOUR)?;
     ensure!(git.passes_check()?, "the check refuses a new machine");
@@ -75,12 +76,41 @@ fn a_new_machine_and_a_rename_pass_the_check_and_work() -> Result<()> {
     wait_for_reason(&lab, "AsWanted")
 }
 
+fn harmful_settings_fail_the_check(git: &Checkout<'_>) -> Result<()> {
+    let file = git.file("cluster.yaml");
+    let before = fs::read(&file)?;
+    wait_until(SOON, "the report of the first copy", || match get(git.lab, &["pvehosts"]) {
+        Ok(hosts) if hosts.to_string().contains("writtenAt") => Ok(()),
+        other => Err(format!("{:?}", other.err())),
+    })?;
+    for (section, field, value) in [
+        ("outsideCopy", "storage", json!("nass")),
+        ("outsideCopy", "recipient", json!(new_recipient()?)),
+        ("totem", "mtuBytes", json!(9000)),
+    ] {
+        git.edit_spec(|spec| spec[section][field] = value.clone())?;
+        ensure!(!git.passes_check()?, "the check passes {field}: {value}");
+        if field == "mtuBytes" {
+            git.sync()?;
+            wait_for_reason(git.lab, "MtuTooLarge")?;
+        }
+        fs::write(&file, &before)?;
+    }
+    git.sync()?;
+    wait_for_reason(git.lab, "AsWanted")
+}
+
+fn new_recipient() -> Result<String> {
+    let key = command::run(&mut Command::new("age-keygen"))?;
+    let recipient = key.split_whitespace().find(|word| word.starts_with("age1"));
+    Ok(recipient.context("age-keygen has printed no recipient")?.to_owned())
+}
+
 /// The example's cluster, with its outside copy.
 fn running(lab: &Lab) -> Result<Checkout<'_>> {
     let git = Checkout::as_copied(lab)?;
     git.install_operator(&[])?;
-    let key = command::run(&mut Command::new("age-keygen"))?;
-    let recipient = key.split_whitespace().find(|word| word.starts_with("age1"));
+    let recipient = new_recipient()?;
     git.edit_spec(|spec| spec["outsideCopy"]["recipient"] = json!(recipient))?;
     for name in HOSTS {
         let storage = r"printf 'dir: nas\n\tpath /mnt/nas\n\tcontent backup\n\tshared 1\n'";

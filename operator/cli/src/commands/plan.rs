@@ -36,6 +36,9 @@ pub struct Args {
     /// Offline: the output of `kubectl get pvehosts -o yaml`, including the witness.
     #[arg(long, value_name = "FILE", requires = "file", conflicts_with = "cluster")]
     hosts: Option<Input>,
+    /// For a directory: accept another key or storage for an outside copy that works.
+    #[arg(long, requires = "file")]
+    allow_other_copy: bool,
     /// Show the lines that each stage changes.
     #[arg(long)]
     diff: bool,
@@ -57,7 +60,7 @@ pub fn run(args: &Args, connection: &Connection) -> anyhow::Result<Verdict> {
             "a directory is planned against the live hosts; leave out --conf and --hosts"
         );
         let manifests = Manifests::read_directory(directory)?;
-        let sync = online(plan_sync::predict(&manifests, connection))?;
+        let sync = online(plan_sync::predict(&manifests, connection, args.allow_other_copy))?;
         print(args.output, &sync, || sync.text(args.diff))?;
         return Ok(Verdict::when(!sync.stopped));
     }

@@ -15,7 +15,7 @@ pub mod merge;
 pub mod ownership;
 pub mod preview;
 pub mod proposal;
-mod protections;
+pub mod protections;
 mod rehearsal;
 pub mod rollout;
 mod short;

@@ -5,10 +5,19 @@ use pvecm_core::ids::text::shell;
 use pvecm_crds::PveClusterSpec;
 use pvecm_crds::cluster::{DEFAULT_MAX_AGE_DAYS, Node};
 use pvecm_crds::host::ReferenceKind;
-use pvecm_crds::outside_copy::DEFAULT_KEEP_DAILY;
+use pvecm_crds::outside_copy::{DEFAULT_KEEP_DAILY, OutsideCopy};
 use pvecm_crds::spec::protections::replaced_key;
 
 use crate::source::live::ClusterSnapshot;
+
+/// The outside copy before and after an edit, if both specs have one.
+pub fn copies<'a>(
+    stored: &'a PveClusterSpec,
+    file: &'a PveClusterSpec,
+) -> Option<(&'a OutsideCopy, &'a OutsideCopy)> {
+    let copies = stored.outside_copy.as_ref().zip(file.outside_copy.as_ref());
+    copies.filter(|(old, new)| !old.is_ended() && !new.is_ended())
+}
 
 /// Why a file must not replace the stored spec, with the next step.
 pub(super) fn objection(stored: &PveClusterSpec, file: &PveClusterSpec) -> Option<String> {
@@ -19,9 +28,7 @@ pub(super) fn objection(stored: &PveClusterSpec, file: &PveClusterSpec) -> Optio
             shell::word(&stored.outside_copy.as_ref()?.storage)
         ));
     }
-    let copies = stored.outside_copy.as_ref().zip(file.outside_copy.as_ref());
-    let copies = copies.filter(|(old, new)| !old.is_ended() && !new.is_ended());
-    if let Some((old, new)) = copies.filter(|(old, new)| old.storage != new.storage) {
+    if let Some((old, new)) = copies(stored, file).filter(|(old, new)| old.storage != new.storage) {
         return Some(format!(
             "the file would end the outside copy on {}; run `kubectl pvecm copy enable {}`, which \
              tests that storage first",
@@ -29,6 +36,12 @@ pub(super) fn objection(stored: &PveClusterSpec, file: &PveClusterSpec) -> Optio
             shell::word(&new.storage)
         ));
     }
+    shortened_retention(stored, file)
+}
+
+/// Why a file must state a retention that it leaves out.
+pub fn shortened_retention(stored: &PveClusterSpec, file: &PveClusterSpec) -> Option<String> {
+    let copies = copies(stored, file);
     let kept_days = copies.map_or((None, None), |(old, new)| (old.keep_daily, new.keep_daily));
     let max_age = |spec: &PveClusterSpec| spec.file_history.and_then(|it| it.max_age_days);
     let retentions = [
@@ -45,7 +58,7 @@ pub(super) fn objection(stored: &PveClusterSpec, file: &PveClusterSpec) -> Optio
 }
 
 /// Why a node must not leave, if it is the only one with the storage of the outside copy.
-pub(super) fn leaving_storage(stored: &PveClusterSpec, edited: &ClusterSnapshot) -> Option<String> {
+pub fn leaving_storage(stored: &PveClusterSpec, edited: &ClusterSnapshot) -> Option<String> {
     let spec = &edited.cluster.spec;
     let copy = spec.outside_copy.as_ref().or(stored.outside_copy.as_ref());
     let storage = &copy.filter(|copy| !copy.is_ended())?.storage;

@@ -1,11 +1,14 @@
 //! `kubectl pvecm plan --file DIRECTORY`: what a sync of that directory by Flux or Argo CD would do.
 
+mod objections;
+
 use std::collections::BTreeSet;
 
 use kube::api::ListParams;
 use kube::{Api, Client, Resource, ResourceExt as _};
 use pvecm_core::reason::Cause;
-use pvecm_crds::{PveHost, PveHostSpec};
+use pvecm_crds::condition::kind;
+use pvecm_crds::{PveCluster, PveHost, PveHostSpec};
 use serde::Serialize;
 
 use crate::connection::Connection;
@@ -25,20 +28,28 @@ const ARGO_CD_ANNOTATION: &str = "argocd.argoproj.io/tracking-id";
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Prediction {
-    /// Whether a cluster would be blocked, or lose its `PveCluster`.
+    /// Whether a cluster would be blocked, be harmed, or lose its `PveCluster`.
     pub stopped: bool,
     /// The plan of each cluster of the directory.
     clusters: Vec<PlanOutput>,
+    /// Why the sync would do harm, although no change is blocked.
+    objections: Vec<String>,
     /// The clusters that the sync deletes.
     deleted_clusters: Vec<String>,
     deleted_hosts: Vec<String>,
     /// The hosts that wait for their enrolment afterwards. The plans leave them out.
     new_hosts: Vec<String>,
+    /// What the operator does once they are enrolled.
+    after_enrolment: Vec<String>,
     #[serde(skip)]
     namespace: String,
 }
 
-pub async fn predict(files: &Manifests, connection: &Connection) -> anyhow::Result<Prediction> {
+pub async fn predict(
+    files: &Manifests,
+    connection: &Connection,
+    allows_other_copy: bool,
+) -> anyhow::Result<Prediction> {
     let (client, default) = connection.connect().await?;
     let of_clusters = files.clusters.iter().map(|it| it.value.namespace());
     let mut stated = of_clusters.chain(files.hosts.iter().map(|it| it.value.namespace())).flatten();
@@ -46,13 +57,14 @@ pub async fn predict(files: &Manifests, connection: &Connection) -> anyhow::Resu
     if let Some(other) = stated.find(|it| *it != namespace) {
         anyhow::bail!("the directory has an object of the namespace {other}, and not {namespace}");
     }
-    Box::pin(predict_in(files, &client, namespace)).await
+    Box::pin(predict_in(files, &client, namespace, allows_other_copy)).await
 }
 
 async fn predict_in(
     files: &Manifests,
     client: &Client,
     namespace: String,
+    allows_other_copy: bool,
 ) -> anyhow::Result<Prediction> {
     let clusters = live::clusters(client, &namespace).await?;
     let api = Api::namespaced(client.clone(), &namespace);
@@ -70,18 +82,30 @@ async fn predict_in(
         let mut file = Object { value: file.value.clone(), json: file.json.clone() };
         // A renamed object takes over from the one that the same sync deletes.
         let name = file.value.effective_name();
-        if let Some(at) = deleted.iter().position(|it| it.effective_name() == name) {
+        if let Some(at) =
+            deleted.iter().position(|it| it.effective_name() == name || is_misnamed(it))
+        {
             file.value.metadata.name = Some(deleted.remove(at).name_any());
             file.value.spec.cluster_name = Some(name);
         }
         let namespace = prediction.namespace.clone();
         let target = Target { client: client.clone(), namespace, file: &file };
-        let plan = prediction.plan(Box::pin(target.preview()).await?, files)?;
+        let preview = Box::pin(target.preview()).await?;
+        prediction.objections.extend(objections::all(&preview, allows_other_copy));
+        let plan = prediction.plan(preview, files)?;
         prediction.clusters.push(plan);
     }
     prediction.deleted_clusters = deleted.iter().map(|it| it.name_any()).collect();
-    prediction.stopped = !deleted.is_empty() || prediction.clusters.iter().any(|it| it.stopped);
+    prediction.stopped = !deleted.is_empty()
+        || !prediction.objections.is_empty()
+        || prediction.clusters.iter().any(|it| it.stopped);
     Ok(prediction)
+}
+
+/// Whether the hosts are in a cluster of another name, so that a rename is the correction.
+fn is_misnamed(cluster: &PveCluster) -> bool {
+    let ready = live::condition(cluster, kind::READY, "False");
+    ready.is_some_and(|it| it.reason == Cause::ForeignCluster.reason())
 }
 
 /// The Kustomization or Application that has applied an object. It is empty for another tool.
@@ -123,6 +147,10 @@ impl Prediction {
             snapshot.hosts.values().chain(witness).filter(is_new).map(PveHost::name_any).collect();
         // A host that is not enrolled would hide every other obstacle.
         let spec = &mut snapshot.cluster.spec;
+        self.after_enrolment.extend(new.iter().map(|name| match spec.witness() {
+            Some(witness) if witness == name => format!("{name} gets the QDevice's vote"),
+            Some(_) | None => format!("{name} becomes a node of the cluster"),
+        }));
         if spec.nodes.iter().any(|node| !new.contains(&node.host())) {
             spec.nodes.retain(|node| !new.contains(&node.host()));
         }
@@ -184,6 +212,12 @@ impl Prediction {
                 "After the sync, run `kubectl pvecm host enrol --ssh {} -n {namespace}`.",
                 new_hosts.join(" ")
             ));
+            text.line(format!("Then {}.", self.after_enrolment.join(", and ")));
+        }
+        for cause in &self.objections {
+            text.blank();
+            text.styled(Tone::Bad, "The check fails");
+            text.facts(&[("Cause", cause.clone())]);
         }
         if self.clusters.is_empty() && !self.stopped {
             text.line("The directory has no PveCluster, and the sync deletes none.");
@@ -213,7 +247,6 @@ fn edited(host: &PveHost, file: &PveHostSpec) -> anyhow::Result<PveHost> {
 
 #[cfg(test)]
 mod tests {
-    use pvecm_crds::PveCluster;
     use serde_json::{Value, json};
 
     use super::*;
@@ -235,7 +268,7 @@ mod tests {
             std::fs::write(path, file.to_string()).unwrap();
         }
         let files = Manifests::read_directory(directory.path()).unwrap();
-        Box::pin(predict_in(&files, &fake::client(&fake::server(live)), "pve".into()))
+        Box::pin(predict_in(&files, &fake::client(&fake::server(live)), "pve".into(), false))
             .await
             .unwrap()
     }
