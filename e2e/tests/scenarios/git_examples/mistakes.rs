@@ -171,6 +171,13 @@ fn make_and_revert(git: &Checkout<'_>, mistake: Mistake, delay: Duration) -> Res
     for (name, text) in FILES.into_iter().zip(before) {
         fs::write(git.file(name), text?)?;
     }
+    if delay > SOON && matches!(mistake, Mistake::DropHost | Mistake::EmptyDirectory) {
+        // Without the PveCluster, the check cannot tell a revert from another spec.
+        ensure!(
+            git.passes_check()? == (mistake == Mistake::DropHost),
+            "the revert's check is wrong"
+        );
+    }
     let reverted = Instant::now();
     // Both tools repeat a sync until its objects are healthy.
     wait_until(SOON, "the revert to take effect", || {

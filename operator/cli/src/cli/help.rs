@@ -156,6 +156,7 @@ const RARE_FLAGS: &[&str] = &[
     "accept-loss",
     "all-namespaces",
     "allow-lost-settings",
+    "allow-other-copy",
     "allow-quorum-loss",
     "allow-restart",
     "arm-after",

@@ -26,8 +26,13 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(Input, String)>> {
     let mut found = Vec::new();
     for entry in entries {
         let path = entry.path();
-        if entry.file_type()?.is_dir() {
-            found.extend(files(&path)?);
+        if entry.file_type()?.is_dir() && entry.file_name() != ".git" {
+            ensure!(
+                files(&path)?.is_empty(),
+                "Flux applies {}, and Argo CD prunes its objects; list the files in \
+                 {name}/kustomization.yaml",
+                path.display()
+            );
         } else if path.extension().is_some_and(|it| it == "yaml" || it == "yml") {
             let input = Input::from(path);
             let text = input.unicode()?;
@@ -35,4 +40,20 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(Input, String)>> {
         }
     }
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_subdirectory_with_objects_needs_a_kustomization() {
+        let directory = tempfile::tempdir().unwrap();
+        let hosts = directory.path().join("hosts");
+        std::fs::create_dir(&hosts).unwrap();
+        assert!(files(directory.path()).unwrap().is_empty());
+        std::fs::write(hosts.join("n1.yaml"), "kind: PveHost").unwrap();
+        let error = files(directory.path()).err().unwrap().to_string();
+        assert!(error.ends_with("/kustomization.yaml"), "{error}");
+    }
 }

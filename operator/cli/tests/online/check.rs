@@ -92,17 +92,16 @@ fn check_names_missing_alerts_only_beside_the_prometheus_operator() {
     for (rules, expected) in [
         (failure(404, "NotFound", "no such kind"), None),
         (list(json!([])), Some("but these alerts are not")),
-        (list(json!([{"metadata": {"name": "pvecm-operator"}}])), Some("installed")),
+        (list(json!([{"metadata": {"name": "pvecm-operator"}}])), Some("ok installed")),
         (failure(500, "InternalError", "etcd is down"), Some("etcd is down")),
     ] {
-        let objects = one_cluster();
         let server = Server::start(move |request| match request.path.as_str() {
             path if path.ends_with("/prometheusrules") => rules.clone(),
             "/version" => (200, json!({"major": "1", "minor": "33"}).to_string()),
-            path => look_up(path, &objects),
+            _ => failure(403, "Forbidden", "no"),
         });
         let shown = Plugin::new(&server.url()).run("check").words();
-        let line = shown.split_once("alerts ").map(|(_, rest)| rest);
+        let line = shown.split_once("Alerts ").map(|(_, rest)| rest);
         assert_eq!(line.is_some(), expected.is_some(), "{shown}");
         assert!(line.zip(expected).is_none_or(|(line, words)| line.contains(words)), "{shown}");
     }

@@ -7,6 +7,7 @@ use crate::health::Code;
 use crate::kinds::common::plan::baseline::{MemberState, StartingState, away_nodes};
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{baseline, preflight, transport};
+use crate::kinds::reload::mtu;
 use crate::kinds::{
     address, authkey, detach, form, ha, join, pmxcfs, qdevice, recover, refresh, rejoin, remove,
     rename, rescue, restore_config, restore_guests, reunite, trust,
@@ -147,6 +148,7 @@ fn change_from_baseline(situation: Situation<'_>) -> Choice {
         StartingState::Empty(nodes) => {
             refuse_rename_without_cluster(situation)?;
             let (plan, later) = form::plan::plan(desired, observed, &nodes)?;
+            mtu::refuse_too_large(None, &plan, observed)?;
             Ok(Some(Next::for_spec(plan).followed_by(later)))
         }
         StartingState::Cluster(baseline) => {
@@ -154,6 +156,9 @@ fn change_from_baseline(situation: Situation<'_>) -> Choice {
             authkey::plan::refuse_differing(context)?;
             let Some(next) = change_of_cluster(context)? else { return Ok(None) };
             preflight::refuse_mixed(&baseline, &next.plan)?;
+            if next.motive != Motive::Repair {
+                mtu::refuse_too_large(Some(&baseline.config), &next.plan, observed)?;
+            }
             Ok(Some(next))
         }
     }

@@ -10,7 +10,7 @@ use crate::conf::{LoggingOptions, TotemOptions};
 use crate::kinds::common::plan::baseline::{Baseline, Member, away_nodes};
 use crate::kinds::common::plan::context::PlanContext;
 use crate::kinds::common::plan::{corosync_build, transport};
-use crate::kinds::reload::{links, logging, mtu, obsolete_keys, totem, unset, votes};
+use crate::kinds::reload::{links, logging, obsolete_keys, totem, unset, votes};
 use crate::kinds::restart::{full_restart, rolling_restart};
 use crate::kinds::{authkey, datacenter, join, qdevice, remove};
 use crate::pve::datacenter::Traffic;
@@ -243,7 +243,6 @@ impl PendingChange<'_> {
         let plan = match self {
             Self::Links(goal) => {
                 let links::Planned { plan, later } = links::plan(context, goal)?;
-                mtu::refuse_too_large(context, &plan)?;
                 return Ok((plan, later));
             }
             Self::Unset(goal) => unset::plan(context, &goal),
@@ -267,8 +266,6 @@ impl PendingChange<'_> {
             Self::Outage(goal) => full_restart::plan(context, goal),
             Self::FinishRemoval(gone) => remove::plan::finish_removal(context, gone),
         };
-        let plan = plan?;
-        mtu::refuse_too_large(context, &plan)?;
-        Ok((plan, Vec::new()))
+        Ok((plan?, Vec::new()))
     }
 }

@@ -176,7 +176,7 @@ pub fn write_if_changed(
     if let Some(record) = record.filter(|record| record.replaced.contains(sheet_id)) {
         bail!(
             "the key {sheet_id} was replaced by {}, so its sheet may be gone or have leaked; run \
-             `pvecmctl copy enable {} --new-key`, or name the recipient {} in the spec again",
+             `pvecmctl copy enable {} --new-key`, or give the spec a new recipient. The present one is {}",
             key_name(&record.copy.recipient),
             shell::word(&copy.storage),
             record.copy.recipient

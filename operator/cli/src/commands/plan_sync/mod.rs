@@ -4,9 +4,11 @@ mod objections;
 
 use std::collections::BTreeSet;
 
+use k8s_openapi::api::core::v1::ServiceAccount;
 use kube::api::ListParams;
 use kube::{Api, Client, Resource, ResourceExt as _};
 use pvecm_core::reason::Cause;
+use pvecm_crds::bootstrap::account_name;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveCluster, PveHost, PveHostSpec};
 use serde::Serialize;
@@ -39,7 +41,9 @@ pub struct Prediction {
     deleted_hosts: Vec<String>,
     /// The hosts that wait for their enrolment afterwards. The plans leave them out.
     new_hosts: Vec<String>,
-    /// What the operator does once they are enrolled.
+    /// The members whose dropped `PveHost` the sync creates again. Their accounts have stayed.
+    returning_hosts: Vec<String>,
+    /// What the operator does once the new hosts are enrolled.
     after_enrolment: Vec<String>,
     #[serde(skip)]
     namespace: String,
@@ -75,6 +79,7 @@ async fn predict_in(
     let deleted_hosts = pruned(&hosts, &files.hosts, &syncs);
     let mut prediction = Prediction {
         deleted_hosts: deleted_hosts.iter().map(|it| it.name_any()).collect(),
+        returning_hosts: returning(client, &namespace, &files.hosts, &hosts).await?,
         namespace,
         ..Prediction::default()
     };
@@ -100,6 +105,24 @@ async fn predict_in(
         || !prediction.objections.is_empty()
         || prediction.clusters.iter().any(|it| it.stopped);
     Ok(prediction)
+}
+
+async fn returning(
+    client: &Client,
+    namespace: &str,
+    files: &[Object<PveHost>],
+    live: &[PveHost],
+) -> anyhow::Result<Vec<String>> {
+    let accounts = Api::<ServiceAccount>::namespaced(client.clone(), namespace);
+    let mut found = Vec::new();
+    for name in files.iter().map(|it| it.value.name_any()) {
+        if live.iter().all(|it| it.name_any() != name)
+            && accounts.get_metadata_opt(&account_name(&name.parse()?)).await?.is_some()
+        {
+            found.push(name);
+        }
+    }
+    Ok(found)
 }
 
 /// Whether the hosts are in a cluster of another name, so that a rename is the correction.
@@ -145,10 +168,21 @@ impl Prediction {
         let witness = snapshot.witness.as_ref().map(|(host, _)| host);
         let new: Vec<String> =
             snapshot.hosts.values().chain(witness).filter(is_new).map(PveHost::name_any).collect();
-        // A host that is not enrolled would hide every other obstacle.
+        let (returning, new): (Vec<_>, Vec<_>) =
+            new.into_iter().partition(|name| self.returning_hosts.contains(name));
+        if !returning.is_empty() && (live.is_none() || !with_live_hosts.spec_diff.is_empty()) {
+            self.objections.push(format!(
+                "nothing is known about {} without a PveHost, so this spec cannot be checked; merge \
+                 only the plain `git revert` of the commit that dropped the objects",
+                returning.join(", ")
+            ));
+        }
+        // A host that has not reported would hide every other obstacle.
         let spec = &mut snapshot.cluster.spec;
+        let is_first = live.is_none();
         self.after_enrolment.extend(new.iter().map(|name| match spec.witness() {
             Some(witness) if witness == name => format!("{name} gets the QDevice's vote"),
+            Some(_) | None if is_first => format!("{name} gets all settings of the spec"),
             Some(_) | None => format!("{name} becomes a node of the cluster"),
         }));
         if spec.nodes.iter().any(|node| !new.contains(&node.host())) {
@@ -161,6 +195,7 @@ impl Prediction {
         let mut answer = of_cluster(&snapshot)?;
         answer.stop_at_later_obstacle();
         answer.stopped &= answer.reason != Cause::HostNotEnrolled.reason();
+        answer.stopped &= returning.is_empty() || answer.reason != Cause::HostNotConnected.reason();
         let PlanOutput { ends, spec_diff, .. } = with_live_hosts;
         Ok(PlanOutput { ends, spec_diff, ..answer })
     }
@@ -205,6 +240,10 @@ impl Prediction {
                 "The sync deletes the PveHost of {}.",
                 self.deleted_hosts.join(", ")
             ));
+        }
+        if !self.returning_hosts.is_empty() {
+            let names = self.returning_hosts.join(", ");
+            text.line(format!("After the sync, {names} will report again without an enrolment."));
         }
         if !self.new_hosts.is_empty() {
             let Self { new_hosts, namespace, .. } = self;

@@ -160,7 +160,7 @@ fn undo_says_what_it_cannot_undo() {
     assert!(
         error(&one, &conf(&[ONE], "consensus: 9000")).starts_with("`consensusMillis` had no value")
     );
-    assert!(error(&one, &one).contains("no setting"));
+    assert!(error(&one, &one).contains("no field"));
 }
 
 #[test]

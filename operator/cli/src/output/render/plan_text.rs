@@ -3,6 +3,7 @@
 use std::slice::from_ref;
 
 use pvecm_core::change::Risk;
+use pvecm_core::reason::Cause;
 use pvecm_crds::condition::reason;
 
 use super::affected::{self, RunningGuests};
@@ -77,7 +78,13 @@ fn verdict(answer: &PlanOutput) -> (Tone, String) {
 /// The verdict on a plan that has no change for the hosts.
 pub(super) fn without_change(answer: &PlanOutput) -> (Tone, String) {
     let is_fine = answer.reason == reason::AS_WANTED && answer.ends.is_empty();
-    let what = if answer.spec_diff.is_empty() { "no changes" } else { "only settings change" };
+    let what = if answer.reason == Cause::HostNotEnrolled.reason() {
+        "the changes are not known yet"
+    } else if answer.spec_diff.is_empty() {
+        "no changes"
+    } else {
+        "only settings change"
+    };
     (if is_fine { Tone::Good } else { Tone::Warning }, format!("{what}; {}", answer.sentence))
 }
 

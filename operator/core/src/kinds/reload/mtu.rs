@@ -7,19 +7,21 @@ use std::collections::BTreeSet;
 
 use crate::change::{Plan, Proposed};
 use crate::conf::Config;
-use crate::kinds::common::plan::context::PlanContext;
 use crate::reason::{Cause, Obstacle};
 use crate::situation::observed::{HostView, ObservedCluster};
 
 const DEFAULT_MTU: u32 = 1500;
 
 /// A fault that the cluster has already is no obstacle, so that a change can correct it.
-pub fn refuse_too_large(context: PlanContext<'_>, plan: &Plan<Proposed>) -> Result<(), Obstacle> {
+pub fn refuse_too_large(
+    before: Option<&Config>,
+    plan: &Plan<Proposed>,
+    observed: &ObservedCluster,
+) -> Result<(), Obstacle> {
     let text = plan.stages.last().map(|stage| &stage.config.text);
     let fixed = text.filter(|text| text.contains("knet_mtu"));
     let Some(config) = fixed.and_then(|text| Config::parse(text).ok()) else { return Ok(()) };
-    let observed = context.situation.observed;
-    let known = faults(&context.baseline.config, observed);
+    let known = before.map(|config| faults(config, observed)).unwrap_or_default();
     match faults(&config, observed).difference(&known).next() {
         Some(fault) => Obstacle::stop(
             Cause::MtuTooLarge,

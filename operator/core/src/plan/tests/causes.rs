@@ -54,6 +54,11 @@ pub(crate) const STATES: &[(Cause, State)] = &[
         world.desired.totem.mtu_bytes = Some(1501);
         propose(world.situation()).obstacle
     }),
+    (Cause::MtuTooLarge, || {
+        let mut world = World::new(3);
+        world.desired.totem.mtu_bytes = Some(9000);
+        propose(world.situation()).obstacle
+    }),
     (Cause::SearchRunning, || proposal(&Case::moving(), |_, _| None).0.obstacle),
     (Cause::HostRefusesEdit, || {
         let refusing = |_, answer| Some(Rehearsal { refusals: vec!["no".to_owned()], ..answer });
