@@ -36,7 +36,7 @@ pub struct Args {
     /// Offline: the output of `kubectl get pvehosts -o yaml`, including the witness.
     #[arg(long, value_name = "FILE", requires = "file", conflicts_with = "cluster")]
     hosts: Option<Input>,
-    /// For a directory: accept another key or storage for an outside copy that works.
+    /// For a directory: accept another key or storage for the outside copy.
     #[arg(long, requires = "file")]
     allow_other_copy: bool,
     /// Show the lines that each stage changes.

@@ -2,7 +2,7 @@
 
 mod objections;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::ServiceAccount;
 use kube::api::ListParams;
@@ -12,6 +12,7 @@ use pvecm_crds::bootstrap::account_name;
 use pvecm_crds::condition::kind;
 use pvecm_crds::{PveCluster, PveHost, PveHostSpec};
 use serde::Serialize;
+use serde_json::{Value, json};
 
 use crate::connection::Connection;
 use crate::connection::field_owner::owner;
@@ -39,6 +40,8 @@ pub struct Prediction {
     /// The clusters that the sync deletes.
     deleted_clusters: Vec<String>,
     deleted_hosts: Vec<String>,
+    /// The fields of existing hosts that the sync sets, by the hosts' names.
+    edited_hosts: BTreeMap<String, Vec<String>>,
     /// The hosts that wait for their enrolment afterwards. The plans leave them out.
     new_hosts: Vec<String>,
     /// The members whose dropped `PveHost` the sync creates again. Their accounts have stayed.
@@ -200,7 +203,11 @@ impl Prediction {
         Ok(PlanOutput { ends, spec_diff, ..answer })
     }
 
-    fn sync_hosts(&self, snapshot: &mut ClusterSnapshot, files: &Manifests) -> anyhow::Result<()> {
+    fn sync_hosts(
+        &mut self,
+        snapshot: &mut ClusterSnapshot,
+        files: &Manifests,
+    ) -> anyhow::Result<()> {
         let ClusterSnapshot { cluster, hosts, witness, .. } = snapshot;
         let is_node = |name: &str| cluster.spec.nodes.iter().any(|node| node.host() == name);
         // The finalizer keeps the object of a node that is being removed.
@@ -217,7 +224,10 @@ impl Prediction {
             } else {
                 continue;
             };
-            *host = edited(host, &file.value.spec)?;
+            let before = std::mem::replace(host, edited(host, &file.value.spec)?);
+            if before.spec != host.spec {
+                self.edited_hosts.insert(name, differences(&before.spec, &host.spec));
+            }
         }
         Ok(())
     }
@@ -234,6 +244,9 @@ impl Prediction {
         }
         for plan in &self.clusters {
             text.append(render(plan, has_diffs));
+        }
+        for (name, fields) in &self.edited_hosts {
+            text.line(format!("The sync edits the PveHost {name} ({}).", fields.join(", ")));
         }
         if !self.deleted_hosts.is_empty() {
             text.line(format!(
@@ -265,6 +278,15 @@ impl Prediction {
     }
 }
 
+/// Each field in which two specs differ, with its new value.
+fn differences(before: &PveHostSpec, after: &PveHostSpec) -> Vec<String> {
+    let [before, after] = [json!(before), json!(after)];
+    let objects = [&before, &after].into_iter().filter_map(Value::as_object);
+    let names: BTreeSet<&String> = objects.flat_map(|it| it.keys()).collect();
+    let changed = names.into_iter().filter(|name| before[name] != after[name]);
+    changed.map(|name| format!("{name}: {}", after[name])).collect()
+}
+
 /// A host with the spec of a file. A sync leaves the temporary states and requests that are kept out of Git.
 fn edited(host: &PveHost, file: &PveHostSpec) -> anyhow::Result<PveHost> {
     let present = host.spec.clone();
@@ -286,8 +308,6 @@ fn edited(host: &PveHost, file: &PveHostSpec) -> anyhow::Result<PveHost> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
-
     use super::*;
     use crate::fake;
 
@@ -327,6 +347,15 @@ mod tests {
             json!([["prod"], ["n2"]])
         );
         assert!(dropped.stopped && predicted(&live, &[]).await.stopped);
+    }
+
+    #[tokio::test]
+    async fn the_edit_of_a_host_is_named() {
+        let mut paused = host("n1");
+        paused["spec"]["paused"] = true.into();
+        let live = [fake::cluster(), host("n1"), host("n2")];
+        let found = predicted(&live, &[fake::cluster(), paused, host("n2")]).await;
+        assert_eq!(json!(found.edited_hosts), json!({"n1": ["paused: true"]}));
     }
 
     #[test]

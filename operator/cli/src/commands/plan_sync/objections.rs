@@ -28,28 +28,30 @@ pub fn all(preview: &Preview, allows_other_copy: bool) -> Vec<String> {
 
 fn mistyped_key(file: &PveCluster) -> Option<String> {
     let recipient = &file.spec.outside_copy.as_ref().filter(|it| !it.is_ended())?.recipient;
-    recipient.parse::<age::x25519::Recipient>().is_err().then(|| {
+    (!is_key(recipient)).then(|| {
         format!(
             "the recipient {recipient} is no key; use the one that `age-keygen -o key.txt` prints"
         )
     })
 }
 
-/// Nothing is lost by an edit of a copy that fails.
+fn is_key(recipient: &str) -> bool {
+    recipient.parse::<age::x25519::Recipient>().is_ok()
+}
+
+/// A storage may be replaced while it fails. No revert brings a replaced key back.
 fn other_copy(preview: &Preview) -> Option<String> {
     let stored = preview.effective_spec()?;
     let spec = &preview.edited.cluster.spec;
     let (old, new) = copies(&stored, spec)?;
-    let (_, attempt) = CopyReports::of(&preview.edited).attempt_for(old)?;
-    if attempt.failure.is_some() {
-        return None;
-    }
-    let effect = match replaced_key(&stored, spec) {
+    let attempt = CopyReports::of(&preview.edited).attempt_for(old);
+    let works = attempt.is_some_and(|(_, it)| it.failure.is_none());
+    let effect = match replaced_key(&stored, spec).filter(|_| is_key(&old.recipient)) {
         Some((old, new)) => format!(
             "replaces the key {old} of the outside copy with {new} for good, and a key that was \
              replaced before gets no copy"
         ),
-        None if old.storage != new.storage => format!(
+        None if works && old.storage != new.storage => format!(
             "ends the working outside copy on {}, and no node has tested {}",
             old.storage, new.storage
         ),
