@@ -1,4 +1,4 @@
-//! Repeats an edit in a spec that somebody else has edited too.
+//! Repeats an edit in a spec that another user has edited too.
 
 use std::collections::BTreeSet;
 

@@ -39,20 +39,20 @@ fn is_key(recipient: &str) -> bool {
     recipient.parse::<age::x25519::Recipient>().is_ok()
 }
 
-/// A storage may be replaced while it fails. No revert brings a replaced key back.
+/// A storage may be replaced while a node reports that it fails. No revert brings a replaced key back.
 fn other_copy(preview: &Preview) -> Option<String> {
     let stored = preview.effective_spec()?;
     let spec = &preview.edited.cluster.spec;
     let (old, new) = copies(&stored, spec)?;
     let attempt = CopyReports::of(&preview.edited).attempt_for(old);
-    let works = attempt.is_some_and(|(_, it)| it.failure.is_none());
+    let may_work = attempt.is_none_or(|(_, it)| it.failure.is_none());
     let effect = match replaced_key(&stored, spec).filter(|_| is_key(&old.recipient)) {
         Some((old, new)) => format!(
-            "replaces the key {old} of the outside copy with {new} for good, and a key that was \
+            "replaces the key {old} of the outside copy with {new} permanently, and a key that was \
              replaced before gets no copy"
         ),
-        None if works && old.storage != new.storage => format!(
-            "ends the working outside copy on {}, and no node has tested {}",
+        None if may_work && old.storage != new.storage => format!(
+            "ends the outside copy on {}, and no node has tested {}",
             old.storage, new.storage
         ),
         None => return None,

@@ -37,7 +37,7 @@ impl Command {
 }
 
 /// The edit that keeps the manual edits, and names them. It fails once those that the user has seen are
-/// gone, because somebody else may revert them during the question.
+/// gone, because another user may revert them during the question.
 pub fn keep(
     was_seen: bool,
 ) -> impl Fn(&mut PveClusterSpec, &ClusterSnapshot) -> anyhow::Result<()> {
@@ -50,7 +50,7 @@ pub fn keep(
         if was_seen.replace(exists) && !exists {
             let name = snapshot.cluster.name_any();
             refuse!(
-                "not applied: somebody has reverted or kept the manual edit meanwhile; `kubectl pvecm \
+                "not applied: another user has reverted or kept the manual edit meanwhile; `kubectl pvecm \
                  history {name}` shows which"
             );
         }
