@@ -282,6 +282,12 @@ impl HostView {
         }
     }
 
+    /// The name of the interface that has this address.
+    pub(crate) fn interface_of(&self, address: IpAddr) -> Option<&String> {
+        let mut cards = self.cards.iter();
+        cards.find(|(_, nets)| nets.iter().any(|net| net.addr() == address)).map(|(name, _)| name)
+    }
+
     /// The management addresses that the host has during a move. The one in use comes first.
     pub(crate) fn moving(&self) -> &[IpAddr] {
         self.settings.as_ref().map_or(&[], |it| &it.moving)

@@ -93,11 +93,6 @@ fn name_address(Member { node, view }: Member<'_>) -> Result<IpNet, Obstacle> {
     })
 }
 
-fn interface_of(member: Member<'_>, address: IpAddr) -> Option<&String> {
-    let mut cards = member.view.cards.iter();
-    cards.find(|(_, nets)| nets.iter().any(|net| net.addr() == address)).map(|(name, _)| name)
-}
-
 fn does_not_fit(member: Member<'_>, now: IpNet, network: IpNet, field: &str) -> Obstacle {
     let name = &member.node.name;
     let cure = Field::of_cluster(format!("nodes[{name}].{field}")).choose();
@@ -122,7 +117,7 @@ fn in_network<'a>(
         },
         Ok,
     )?;
-    let has_it = interface_of(member, address);
+    let has_it = member.view.interface_of(address);
     let interface =
         has_it.or_else(|| wanted.interfaces.get(host)).unwrap_or(&wanted.interface).clone();
     let mtu =
@@ -182,7 +177,7 @@ fn in_management<'a>(
         return Err(Obstacle::new(Cause::AddressUnusable, message).cured_by([cure.into(), help]));
     }
     let is_due = to != now.addr() && !member.view.moving().contains(&to);
-    let interface = interface_of(member, now.addr()).cloned().unwrap_or_default();
+    let interface = member.view.interface_of(now.addr()).cloned().unwrap_or_default();
     let address = IpNet::new_assert(to, network.prefix_len());
     Ok(Some(Wanted { member, interface, address, replaces: Some(now.addr()), is_due }))
 }
@@ -195,7 +190,7 @@ fn add_all(context: PlanContext<'_>, all: &[Wanted<'_>], mtu: Option<u32>) -> Pl
     for (at, Wanted { member, interface, address, replaces, .. }) in due.iter().copied() {
         allowing(*member)?;
         let has_it = |other: &Member<'_>| {
-            interface_of(*other, address.addr()).is_some()
+            other.view.interface_of(address.addr()).is_some()
                 || all.iter().any(|it| it.member.node == other.node && it.address == *address)
         };
         if let Some(other) = hosts(context).filter(|other| other.node != member.node).find(has_it) {

@@ -51,8 +51,6 @@ fn faults(config: &Config, observed: &ObservedCluster) -> BTreeSet<String> {
 
 /// The MTU that /etc/network/interfaces gives the interface with this address.
 fn stated_mtu(view: &HostView, address: &str) -> Option<u32> {
-    let address: std::net::IpAddr = address.parse().ok()?;
-    let mut cards = view.cards.iter();
-    let (interface, _) = cards.find(|(_, nets)| nets.iter().any(|net| net.addr() == address))?;
+    let interface = view.interface_of(address.parse().ok()?)?;
     view.settings.as_ref()?.mtus.get(interface).copied()
 }
