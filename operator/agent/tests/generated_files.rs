@@ -1,28 +1,12 @@
 //! Checks that the packaged man pages and completions match the command line. They are committed,
 //! so that a cross-compiled package can be built without running its binary.
 
-use std::fs;
-use std::path::{Path, PathBuf};
-
 use clap::CommandFactory as _;
 use clap_complete::Shell;
 use clap_mangen::Man;
 use pvecm_agent::commands::cli::Cli;
 use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed, assert_short_help};
-
-/// Compares the file with `generated`, or rewrites it if `UPDATE_GUIDE` is set.
-fn keep(path: &Path, generated: &[u8]) {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("debian").join(path);
-    if std::env::var_os("UPDATE_GUIDE").is_some() {
-        fs::write(&path, generated).expect("the page can be written");
-    }
-    let committed = fs::read(&path).unwrap_or_default();
-    let name = path.display();
-    assert!(
-        committed == generated,
-        "{name} is stale; run this test with UPDATE_GUIDE set to regenerate it"
-    );
-}
+use pvecm_compat::{assert_generated, reference};
 
 #[test]
 fn man_pages_match_the_command_line() {
@@ -35,7 +19,7 @@ fn man_pages_match_the_command_line() {
         let mut text = Vec::new();
         let man = Man::new(page).title(&name).section("8").source("pvecm-operator");
         man.render(&mut text).unwrap();
-        keep(Path::new(&format!("man8/{name}.8")), &text);
+        assert_generated(&format!("operator/agent/debian/man8/{name}.8"), &text);
     }
 }
 
@@ -60,6 +44,13 @@ fn completions_match_the_command_line() {
         // For bash, clap_complete spells a hyphen in the program's name in two ways, so no
         // subcommand would find its flags.
         let text = String::from_utf8(text).unwrap().replace("pvecm__subcmd__agent", "pvecm__agent");
-        keep(&Path::new("completions").join(name), text.as_bytes());
+        assert_generated(&format!("operator/agent/debian/completions/{name}"), text.as_bytes());
     }
+}
+
+#[test]
+fn the_reference_matches_the_command_line() {
+    let opening = "# Commands for one node\n\nType `pvecmctl` before each of these [commands](plugin.md). \
+                   They run on the node where you type them, and need no server.";
+    reference::assert_page("node-commands.md", opening, Target::Agent, Cli::command());
 }

@@ -3,6 +3,7 @@
 use clap::error::ErrorKind;
 use clap::{CommandFactory as _, Parser as _};
 use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed, files, route};
+use pvecm_compat::reference;
 
 use crate::cli::Args;
 
@@ -68,6 +69,13 @@ fn pvecmctl_has_the_plugins_commands_and_runs_their_advice() {
     // That command prints the script for kubectl's completion.
     assert_listed(Target::Plugin, &Args::command(), &["completion"]);
     assert!(assert_advice_runs(Target::Plugin, &Args::command()) > 100);
+}
+
+#[test]
+fn the_reference_matches_the_command_line() {
+    let opening = "# Commands for the cluster\n\nType `pvecmctl` before each of these \
+                   [commands](plugin.md). With your own Kubernetes, type `kubectl pvecm` instead.";
+    reference::assert_page("cluster-commands.md", opening, Target::Plugin, Args::command());
 }
 
 #[test]

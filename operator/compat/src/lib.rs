@@ -6,6 +6,7 @@
 
 pub mod advice;
 pub mod names;
+pub mod reference;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -84,6 +85,17 @@ pub fn assert_kept(list: &str, present: impl IntoIterator<Item = String>) {
          so restore them in the code (operator/docs/compatibility.md):\n{}",
         missing.join("\n")
     );
+}
+
+/// Asserts that a file of the repository has this content. With `UPDATE_GUIDE` set, writes it first.
+#[track_caller]
+pub fn assert_generated(file: &str, generated: &[u8]) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file);
+    if std::env::var_os("UPDATE_GUIDE").is_some() {
+        fs::write(&path, generated).expect("the file is writable");
+    }
+    let is_current = fs::read(&path).is_ok_and(|committed| committed == generated);
+    assert!(is_current, "{file} is outdated; run this test with UPDATE_GUIDE set");
 }
 
 fn list_path(list: &str) -> PathBuf {

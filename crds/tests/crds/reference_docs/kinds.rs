@@ -1,9 +1,54 @@
-//! Generates one reference page per CRD: every field with its type, meaning, bounds and default.
+//! Generates one reference page per CRD: the fields for users, with their type, meaning, bounds and default.
 
 use pvecm_crds::install;
 use serde_json::Value;
 
 use super::{cell, check_page};
+
+/// By kind, the fields that users set and that scripts read. Each includes the fields below it. The others
+/// serve the operator and the agents.
+const FOR_USERS: [(&str, &str); 3] = [
+    (
+        "PveCluster",
+        "spec status.authkey status.change status.clusterName status.conditions status.configVersion \
+         status.drift status.links status.maintenance.message status.maintenance.missing \
+         status.maintenance.node status.maintenance.since status.maintenance.state \
+         status.maintenanceRun.message status.maintenanceRun.remaining status.maintenanceRun.report \
+         status.maintenanceRun.state status.maintenanceRun.token status.nodes status.nodesReady \
+         status.observedGeneration status.pageUrl status.plan status.preferredLink status.problemHistory \
+         status.problems status.quorum status.trials status.warnings",
+    ),
+    (
+        "PveHost",
+        "spec status.agentVersion status.cluster.name status.conditions status.corosyncVersion \
+         status.features status.guests status.ha status.health.notificationTest status.health.pveVersion \
+         status.hostname status.linkFaults status.measured status.membership status.observedGeneration \
+         status.protocolLevel status.quorum status.running.configVersion status.tokenExpiry",
+    ),
+    (
+        "PveChange",
+        "spec.approved spec.clusterRef spec.number spec.plan.generation spec.plan.risk spec.plan.summary \
+         spec.plan.stages.config spec.plan.stages.risk spec.plan.stages.summary status.conditions \
+         status.hosts status.message status.outcome status.releasedStage status.stage",
+    ),
+];
+
+/// The schema without the fields that are not for users. It fails for a listed field that does not exist.
+fn for_users(schema: &Value, paths: &[&str]) -> Value {
+    let mut kept = schema.clone();
+    if let Some(items) = schema.get("items") {
+        kept["items"] = for_users(items, paths);
+        return kept;
+    }
+    let steps: Vec<_> = paths.iter().map(|it| it.split_once('.').unwrap_or((it, ""))).collect();
+    let narrow = |(name, rest): &(&str, &str)| {
+        let field = schema["properties"].get(name).unwrap_or_else(|| panic!("no field {name}"));
+        let below: Vec<_> = steps.iter().filter(|it| it.0 == *name).map(|it| it.1).collect();
+        ((*name).to_owned(), if rest.is_empty() { field.clone() } else { for_users(field, &below) })
+    };
+    kept["properties"] = Value::Object(steps.iter().map(narrow).collect());
+    kept
+}
 
 #[test]
 fn the_reference_page_of_each_kind_matches_its_crd() {
@@ -13,11 +58,14 @@ fn the_reference_page_of_each_kind_matches_its_crd() {
         let plural = &names.plural;
         let short = names.short_names.iter().flatten().next().unwrap();
         let version = serde_json::to_value(&definition.spec.versions[0]).unwrap();
-        let schema = &version["schema"]["openAPIV3Schema"];
+        let (_, paths) = FOR_USERS.iter().find(|(name, _)| name == kind).unwrap();
+        let paths: Vec<&str> = paths.split(' ').collect();
+        let schema = &for_users(&version["schema"]["openAPIV3Schema"], &paths);
         let mut page = format!(
             "# {kind}\n\n{} List them with `kubectl get {plural}` (short name `{short}`), or all \
              kinds with `kubectl get pve`. API group `pvecm.io`, version `{}`.\n\nThis page is \
-             generated from the CRD in `crds/yaml/{plural}.yaml`.\n",
+             generated from the CRD in `crds/yaml/{plural}.yaml`. It has the fields that you set, and those \
+             that a script would read. `kubectl explain {plural} --recursive` lists the others too.\n",
             text(&schema["description"]),
             definition.spec.versions[0].name,
         );

@@ -160,10 +160,10 @@ fn renew() -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
-
     use clap::CommandFactory as _;
     use clap_mangen::Man;
+    use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed, assert_short_help};
+    use pvecm_compat::reference;
 
     use super::*;
 
@@ -175,8 +175,6 @@ mod tests {
 
     #[test]
     fn pvecmctl_has_the_servers_commands_and_runs_their_advice() {
-        use pvecm_compat::advice::{Target, assert_advice_runs, assert_listed, assert_short_help};
-
         assert_listed(Target::Server, &Cli::command(), &[]);
         assert_short_help(&Cli::command(), &[]);
         assert!(assert_advice_runs(Target::Server, &Cli::command()) > 10);
@@ -193,12 +191,14 @@ mod tests {
             let mut page = Vec::new();
             let man = Man::new(command.clone()).title(&name).section("8").source("pvecm-operator");
             man.render(&mut page).unwrap();
-            let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("debian/man8/{name}.8"));
-            if std::env::var_os("UPDATE_GUIDE").is_some() {
-                fs::write(&path, &page).unwrap();
-            }
-            let is_current = fs::read(&path).is_ok_and(|committed| committed == page);
-            assert!(is_current, "{name}.8 is stale; run this test with UPDATE_GUIDE set");
+            pvecm_compat::assert_generated(&format!("operator/server/debian/man8/{name}.8"), &page);
         }
+    }
+
+    #[test]
+    fn the_reference_matches_the_command_line() {
+        let opening = "# Commands for the server\n\nType `pvecmctl` before each of these \
+                       [commands](plugin.md). They run on the [server](../server.md).";
+        reference::assert_page("server-commands.md", opening, Target::Server, Cli::command());
     }
 }
