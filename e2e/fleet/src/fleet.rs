@@ -1,5 +1,9 @@
 //! Measures the operator with a whole fleet: when idle, after a broken watch, after a cold start,
 //! and during a leader takeover.
+//!
+//! The real operator runs against a real API server. The fleet's hosts exist only as the objects
+//! that their agents would write, copied from a simulation run of the production agents
+//! ([`crate::objects`]).
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -63,12 +67,11 @@ impl Bench<'_> {
     fn rest(&self) -> Result<()> {
         let process = self.operator.process()?;
         let duration = Duration::from_secs(self.args.rest);
-        let (loads, writes) = idle_load::watch(self.lab, &[&process], duration)?;
+        let (cpu, writes) = idle_load::watch(self.lab, &process, duration)?;
         let (now, peak) = process.memory()?;
         let beat = self.args.heartbeat;
         row("operator: resident memory when idle", "120 MiB", &format!("{now:.1} MiB"));
         row("operator: peak memory so far", "256 MiB", &format!("{peak:.1} MiB"));
-        let cpu = loads.first().map(|load| load.cpu).unwrap_or_default();
         let what = format!("operator: CPU when idle, with a heartbeat every {beat} s");
         row(&what, "3 %", &format!("{cpu:.2} %"));
         // If the API server fell behind, the operator's CPU use would look too low.

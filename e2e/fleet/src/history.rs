@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::process::Process;
 use crate::row;
-use crate::single_cluster::{form, kubectl};
+use crate::sample_cluster::{form, kubectl};
 
 const STORE: &str = "/var/lib/pvecm-agent/history.db";
 /// The guests nearly fill it, so that the writes make the agent delete versions.

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use pvecm_e2e::Lab;
 
-use crate::process::{Process, Work};
+use crate::process::Process;
 
 const LEASES: &str = "/registry/leases/";
 
@@ -14,17 +14,6 @@ const EXPECTED: [&str; 3] = [LEASES, "/registry/peerserverleases/", "compact_rev
 
 /// The lab counts as idle after this long without other writes.
 const QUIET_PERIOD: Duration = Duration::from_secs(10);
-
-/// The resource use of an idle process.
-#[derive(Debug, Clone, Copy)]
-pub struct IdleLoad {
-    /// CPU use, in percent of one core.
-    pub cpu: f64,
-    /// Whether it started any process.
-    pub started: bool,
-    /// The number of bytes that the process wrote to disk.
-    pub written: u64,
-}
 
 /// The writes to the API server during a period.
 #[derive(Debug)]
@@ -67,22 +56,11 @@ pub fn wait(lab: &Lab, deadline: Duration) -> Result<()> {
     }
 }
 
-/// Measures the resource use of `processes` and the writes to the API server for `duration`.
-pub fn watch(
-    lab: &Lab,
-    processes: &[&Process],
-    duration: Duration,
-) -> Result<(Vec<IdleLoad>, Writes)> {
-    let work = || processes.iter().map(|process| process.work()).collect::<Result<Vec<Work>>>();
-    let before = work()?;
+/// Returns the CPU use of `process` in percent of one core, and the writes to the API server, during `duration`.
+pub fn watch(lab: &Lab, process: &Process, duration: Duration) -> Result<(f64, Writes)> {
+    let before = process.work()?;
     let began = Instant::now();
     let written = writes(lab, duration)?;
-    let after = work()?;
-    let elapsed = began.elapsed().as_secs_f64();
-    let load = |(before, after): (Work, Work)| IdleLoad {
-        cpu: (after.cpu_secs - before.cpu_secs) / elapsed * 100.0,
-        started: after.child_faults > before.child_faults,
-        written: after.written - before.written,
-    };
-    Ok((before.into_iter().zip(after).map(load).collect(), written))
+    let cpu_secs = process.work()?.cpu_secs - before.cpu_secs;
+    Ok((cpu_secs / began.elapsed().as_secs_f64() * 100.0, written))
 }

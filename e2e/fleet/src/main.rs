@@ -1,13 +1,6 @@
-//! `pvecm-fleet`, the binary behind `cargo xtask bench fleet`, `cargo xtask bench live`
-//! ([`live`]), `cargo xtask bench history` ([`history`]), `cargo xtask bench idle` ([`idle`]),
-//! `cargo xtask bench size` and `cargo xtask bench upgrade`.
+//! `pvecm-fleet`, the binary behind `cargo xtask bench`.
 //!
-//! `fleet` measures the memory and CPU use of the operator and the agent, with one cluster and with
-//! a hundred.
-//!
-//! The real operator runs against a real API server. The fleet's hosts exist only as the objects
-//! that their agents would write, copied from a simulation run of the production agents
-//! ([`objects`]). Each measurement is printed next to its target. Missing a target is not an error.
+//! Each measurement is printed next to its target. Missing a target is not an error.
 
 mod fleet;
 mod history;
@@ -17,7 +10,7 @@ mod live;
 mod objects;
 mod process;
 mod release_operator;
-mod single_cluster;
+mod sample_cluster;
 mod size;
 mod upgrade;
 
@@ -28,7 +21,7 @@ use clap::Parser;
 #[derive(Debug, Parser)]
 #[command(bin_name = "cargo xtask bench")]
 enum Benchmark {
-    /// Measures the resource use of the operator and the agent.
+    /// Measures the resource use of the operator with many clusters.
     Fleet(Args),
     /// Times changes of a live cluster, beside a bare script and Proxmox's manual order.
     Live(live::Args),
@@ -61,9 +54,6 @@ pub struct Args {
     /// operator's Deployment, because a lab has no nodes for its pods.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(5..))]
     rest: u64,
-    /// Skip the measurement of a single cluster with real hosts and agents.
-    #[arg(long)]
-    fleet_only: bool,
 }
 
 fn main() -> Result<()> {
@@ -73,9 +63,6 @@ fn main() -> Result<()> {
     match benchmark {
         Benchmark::Fleet(args) => {
             row("metric", "target", "measured");
-            if !args.fleet_only {
-                single_cluster::measure(&args)?;
-            }
             fleet::measure(&args)
         }
         Benchmark::Live(args) => live::measure(&args),

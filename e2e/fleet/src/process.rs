@@ -18,8 +18,6 @@ pub struct Work {
     pub cpu_secs: f64,
     /// CPU time of the children that it has waited for, in seconds.
     pub child_cpu_secs: f64,
-    /// Page faults of the children that it has waited for. Zero means that it has run no child.
-    pub child_faults: u64,
     /// Bytes written to disk.
     pub written: u64,
 }
@@ -79,9 +77,8 @@ impl Process {
         let child_cpu_secs = (field(16)? + field(17)?) / ticks;
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a counter")]
         let whole = |count: f64| count as u64;
-        let child_faults = whole(field(11)?);
         let written = whole(number_after(&io, "write_bytes:")?);
-        Ok(Work { cpu_secs, child_cpu_secs, child_faults, written })
+        Ok(Work { cpu_secs, child_cpu_secs, written })
     }
 }
 
@@ -97,12 +94,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reports_memory_and_child_processes() {
+    fn reports_memory() {
         let own = Process::new("/proc/self".into());
-        let before = own.work().unwrap();
-        assert!(std::process::Command::new("true").status().unwrap().success());
-        let after = own.work().unwrap();
-        assert!(after.child_faults > before.child_faults);
         let (now, peak) = own.memory().unwrap();
         assert!(now > 0.5 && peak >= now, "{now} {peak}");
     }

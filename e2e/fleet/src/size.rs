@@ -11,7 +11,7 @@ use pvecm_e2e::{Host, Lab, Options, agents, binaries, command, wait_until};
 use crate::history::bash;
 use crate::process::Process;
 use crate::row;
-use crate::single_cluster::form;
+use crate::sample_cluster::form;
 
 /// `guest ID MEMORY` prints a configuration of about 700 bytes.
 const GUEST: &str = r#"guest() {
@@ -251,7 +251,7 @@ fn time_restore(lab: &Lab) -> Result<()> {
     bash(&host, "cp $(ls -t /mnt/pvecm-copies/*/* | head -1) /mnt/copy.tar")?;
     let copy = std::fs::read(on_host("/mnt/copy.tar")?)?;
     let sheet = std::fs::read(on_host("/mnt/sheet.txt")?)?;
-    crate::single_cluster::kubectl(lab, &["delete", "pvecluster", "--all"])?;
+    crate::sample_cluster::kubectl(lab, &["delete", "pvecluster", "--all"])?;
     lab.hosts().iter().try_for_each(Host::crash)?;
     lab.wipe("n1")?;
     host.boot()?;

@@ -10,7 +10,7 @@ use pvecm_e2e::{Host, Lab, Options, wait_until};
 use serde_json::json;
 
 use crate::row;
-use crate::single_cluster::{form, kubectl};
+use crate::sample_cluster::{form, kubectl};
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 const SOON: Duration = Duration::from_mins(5);

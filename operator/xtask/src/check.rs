@@ -152,7 +152,7 @@ mod tests {
         assert!(is_shell_script("run", "#!/usr/bin/env bash\n"));
         assert!(is_shell_script("postinst", "#!/bin/sh -e\n"));
         assert!(is_shell_script("host.sh", "set -eu\n"));
-        assert!(!is_shell_script("peers.py", "#!/usr/bin/python3\n"));
+        assert!(!is_shell_script("tool.py", "#!/usr/bin/python3\n"));
         assert!(!is_shell_script("main.rs", "#![expect(unused)]\n"));
     }
 }

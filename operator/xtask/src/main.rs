@@ -74,11 +74,12 @@ enum Command {
         #[arg(long, default_value_t = 60)]
         seconds: u32,
     },
-    /// Run a benchmark.
+    /// Run a benchmark in the lab.
+    #[command(disable_help_flag = true)]
     Bench {
-        /// The benchmark to run.
-        #[command(subcommand)]
-        what: Subject,
+        /// The benchmark and its options. See `cargo xtask bench --help`.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<String>,
     },
     /// Run the production operator and agents on simulated hosts, for one seed or many.
     #[command(disable_help_flag = true)]
@@ -125,61 +126,6 @@ enum Command {
     },
 }
 
-/// The available benchmarks.
-#[derive(Debug, Subcommand)]
-enum Subject {
-    /// Compare the corosync.conf model with pcs and crmsh, and measure the cold start of
-    /// `conf lint`.
-    Conf,
-    /// Measure the planner and the guards, from small clusters to large ones.
-    Plan,
-    /// Measure the pages of `kubectl pvecm ui`, beside the text commands.
-    Ui,
-    /// Measure the memory and time of the operator and the agent in the lab, with one cluster and
-    /// with a thousand.
-    #[command(disable_help_flag = true)]
-    Fleet {
-        /// The options for the fleet's size. See `cargo xtask bench fleet --help`.
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<String>,
-    },
-    /// Time changes of a cluster in the lab, beside a bare script and Proxmox's manual order.
-    #[command(disable_help_flag = true)]
-    Live {
-        /// The options for sizes and operations. See `cargo xtask bench live --help`.
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<String>,
-    },
-    /// Measure the idle server and an idle agent, by the number of hosts.
-    #[command(disable_help_flag = true)]
-    Idle {
-        /// The options for the sizes. See `cargo xtask bench idle --help`.
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<String>,
-    },
-    /// Times an upgrade of three nodes, beside a bare script and the order of Proxmox's guide.
-    #[command(disable_help_flag = true)]
-    Upgrade {
-        /// The options of the benchmark. See `cargo xtask bench upgrade --help`.
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<String>,
-    },
-    /// Times the history, the status and the outside copy with many or large files in /etc/pve.
-    #[command(disable_help_flag = true)]
-    Size {
-        /// The options of the benchmark. See `cargo xtask bench size --help`.
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<String>,
-    },
-    /// Times the writes of pmxcfs with and without the history of /etc/pve.
-    #[command(disable_help_flag = true)]
-    History {
-        /// The options of the benchmark. See `cargo xtask bench history --help`.
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<String>,
-    },
-}
-
 fn main() -> Result<ExitCode> {
     step::start_counting();
     match Args::parse().command {
@@ -202,19 +148,7 @@ fn main() -> Result<ExitCode> {
             packages::ensure()?;
             fuzz::run(target.as_deref(), seconds).map(|()| ExitCode::SUCCESS)
         }
-        Command::Bench { what: Subject::Conf } => bench::conf().map(|()| ExitCode::SUCCESS),
-        Command::Bench { what: Subject::Plan } => bench::plan().map(|()| ExitCode::SUCCESS),
-        Command::Bench { what: Subject::Ui } => bench::ui().map(|()| ExitCode::SUCCESS),
-        Command::Bench { what: Subject::Fleet { arguments } } => bench::in_lab("fleet", &arguments),
-        Command::Bench { what: Subject::Live { arguments } } => bench::in_lab("live", &arguments),
-        Command::Bench { what: Subject::Idle { arguments } } => bench::in_lab("idle", &arguments),
-        Command::Bench { what: Subject::Size { arguments } } => bench::in_lab("size", &arguments),
-        Command::Bench { what: Subject::Upgrade { arguments } } => {
-            bench::in_lab("upgrade", &arguments)
-        }
-        Command::Bench { what: Subject::History { arguments } } => {
-            bench::in_lab("history", &arguments)
-        }
+        Command::Bench { arguments } => bench::run(&arguments),
         Command::Sim { planted: true, arguments: _ } => {
             packages::ensure()?;
             mutations::run()

@@ -7,11 +7,12 @@ use anyhow::{Result, ensure};
 use super::step::{Operation, Step};
 
 /// The targets for three hosts.
-const MOST_TIMES_THE_FLOOR: [(Operation, f64); 4] = [
+const MOST_TIMES_THE_FLOOR: [(Operation, f64); 5] = [
     (Operation::Form, 1.3),
     (Operation::Move, 1.3),
-    (Operation::Join, 1.6),
-    (Operation::Remove, 1.6),
+    (Operation::AddLink, 1.3),
+    (Operation::Join, 1.4),
+    (Operation::Remove, 1.4),
 ];
 
 /// One step, performed with one method.

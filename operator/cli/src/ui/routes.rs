@@ -1,7 +1,6 @@
 //! The HTTP handlers.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use axum::Router;
 use axum::extract::{Extension, Path, RawQuery};
@@ -104,9 +103,7 @@ async fn manual(Path(path): Path<String>) -> Result<Response, BadAddress> {
 /// The complete HTML of a page. If its content cannot be read, it has only the error, and the
 /// live updates fill it in later.
 async fn document(source: &Source, page: &Page, refusal: Option<&Refusal>) -> Response {
-    let began = Instant::now();
     let content = source.read(page).await;
-    let read = began.elapsed();
     if let (Some(_), Ok(Content::Clusters { clusters, .. })) = (source.visitor(), &content)
         && let [only] = clusters.as_slice()
     {
@@ -121,8 +118,5 @@ async fn document(source: &Source, page: &Page, refusal: Option<&Refusal>) -> Re
             (StatusCode::BAD_GATEWAY, view::document(source, &empty, refusal, Some(&outage)))
         }
     };
-    let [read, render] =
-        [read, began.elapsed().saturating_sub(read)].map(|time| time.as_secs_f64() * 1e3);
-    let timing = format!("read;dur={read:.1}, render;dur={render:.1}");
-    (status, [("server-timing", timing)], Html(html.into_string())).into_response()
+    (status, Html(html.into_string())).into_response()
 }
