@@ -104,11 +104,11 @@ fn inspects(reader: &mut Reader<'_>) -> Result<()> {
     reader.types("deployment/pvecm-operator")?;
     reader.searches("(WARN|ERROR)")?;
     let shown = [
-        ("status prod --links", "Good"),
-        ("status prod -n pve --check", "PVECM OK - "),
-        ("status prod", "Ready"),
-        ("whatif prod", "not survived: link 0 cut"),
-        ("explain prod", CLUSTER),
+        ("status --links", "Good"),
+        ("status --check", "PVECM OK - "),
+        ("pvecmctl status", "Ready"),
+        ("pvecmctl whatif", "not survived: link 0 cut"),
+        ("pvecmctl explain", CLUSTER),
         ("pvecmctl check", "checks passed"),
         ("status CLUSTER", "n3"),
         ("whatif CLUSTER", "n3"),
@@ -149,11 +149,11 @@ fn approves(reader: &mut Reader<'_>) -> Result<()> {
     manual["spec"]["links"][0]["priority"] = json!(9);
     patch_spec(lab, &manual)?;
     wait_reason(lab, "Reconciling", "WaitingForApproval")?;
-    reader.sees("plan prod --diff", "knet_link_priority: 9")?;
+    reader.sees("plan --diff", "knet_link_priority: 9")?;
     reader.types("approve prod-7")?;
     wait_ready(lab, LONG)?;
     ensure!(on_disk(lab, "n1")?.contains("knet_link_priority: 9"), "it was not applied");
-    reader.sees("history prod", "Succeeded")?;
+    reader.sees("pvecmctl history", "Succeeded")?;
     let trace = reader.types("{.metadata.uid}")?;
     ensure!(trace.len() == 32, "{trace} is not a trace ID");
     patch_spec(lab, &json!({"spec": {"rollout": {"approval": "Automatic"}}}))?;
@@ -166,7 +166,7 @@ fn applies(reader: &mut Reader<'_>) -> Result<()> {
     // The API server filled in this default. `pause` refuses to override a file that sets it.
     edited["spec"]["rollout"].as_object_mut().context("no spec.rollout")?.remove("paused");
     fs::write(reader.desk().join(format!("{CLUSTER}.yaml")), serde_yaml::to_string(&edited)?)?;
-    reader.sees("plan prod -f", "1 change, risk none")?;
+    reader.sees("plan -f", "1 change, risk none")?;
     reader.answers("pvecmctl apply -f", &["y"])?;
     ensure!(on_disk(reader.lab, "n1")?.contains("knet_link_priority: 8"), "it was not applied");
     Ok(())
@@ -189,8 +189,8 @@ fn edits(reader: &mut Reader<'_>) -> Result<()> {
         ensure!(conf.contains(line) == is_there, "after `{words}`:\n{conf}");
     }
     reader.answers("migration set", &["y"])?;
-    reader.sees("edit prod", "unchanged")?;
-    reader.types("export prod")?;
+    reader.sees("pvecmctl edit", "unchanged")?;
+    reader.types("pvecmctl export")?;
     let exported = fs::read_to_string(reader.desk().join(format!("{CLUSTER}.yaml")))?;
     ensure!(exported.contains("10.52.0.0/24"), "{exported}");
     Ok(())
@@ -198,10 +198,9 @@ fn edits(reader: &mut Reader<'_>) -> Result<()> {
 
 fn maintains(reader: &mut Reader<'_>) -> Result<()> {
     reader.types("maintenance begin n1")?;
-    reader.sees("status prod", "n1, Granted")?;
+    reader.sees("pvecmctl status", "n1, Granted")?;
     reader.sees("maintenance end", "has ended")?;
-    reader.types("status prod --history")?;
-    reader.sees("repair prod", "Healthy")?;
+    reader.types("status --history")?;
     reader.sees("get pveclusters -n NAMESPACE", CLUSTER)?;
     reader.sees("pvecmctl repair", "Healthy")
 }
@@ -209,11 +208,11 @@ fn maintains(reader: &mut Reader<'_>) -> Result<()> {
 fn upgrades(reader: &mut Reader<'_>) -> Result<()> {
     let lab = reader.lab;
     let rollout = || get(lab, &["pvecluster", CLUSTER]).map(|it| it["spec"]["rollout"].clone());
-    reader.types("pause prod")?;
+    reader.types("pvecmctl pause")?;
     ensure!(rollout()?["paused"] == true);
     reader.sees("helm upgrade", "REVISION: 2")?;
     reader.types_on("n1", "apt install --reinstall")?;
-    reader.types("resume prod")?;
+    reader.types("pvecmctl resume")?;
     ensure!(rollout()?["paused"] != true);
     wait_ready(lab, LONG).map(drop)
 }

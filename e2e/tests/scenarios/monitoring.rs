@@ -14,9 +14,12 @@ use pvecm_e2e::lab::Lab;
 use pvecm_e2e::operator::repository;
 use pvecm_e2e::prometheus::{Program, Prometheus, TEXTFILES, export_textfiles};
 use pvecm_e2e::{Host, chart, command, wait_until};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::support::{HOSTS, apply_sample, changes, lab, wait_ready};
+use crate::outside_copy;
+use crate::support::{
+    CLUSTER, HOSTS, apply_sample, changes, kubectl, lab, new_recipient, wait_ready,
+};
 
 /// The prefix of all metrics of this project.
 const PREFIX: &str = "pvecm_";
@@ -76,6 +79,8 @@ fn the_dashboard_alerts_logs_and_traces_cover_a_cluster() -> Result<()> {
     )?;
     wait_for(prometheus, r#"increase(pvecm_operator_changes_total{outcome="Succeeded"}[1h]) > 0"#)?;
     wait_for(prometheus, "count(pvecm_agent_link_connected == 1) == 6")?;
+    write_a_copy(&lab)?;
+    wait_for(prometheus, "pvecm_operator_cluster_copy_rehearsed_timestamp_seconds")?;
     // `PvecmClusterNotReady` is pending from the formation until the next scrape and evaluation.
     wait_until(Duration::from_secs(20), "every alert to be inactive", || {
         every_alert_is_evaluated(prometheus).map_err(|error| format!("{error:#}"))
@@ -84,6 +89,16 @@ fn the_dashboard_alerts_logs_and_traces_cover_a_cluster() -> Result<()> {
     operator_logs_name_cluster_change_and_stage(&lab)?;
     agents_log_names_the_host_too(&lab)?;
     each_change_is_one_trace(&lab, &spans)
+}
+
+/// The metrics of the outside copy have values only if there is one.
+fn write_a_copy(lab: &Lab) -> Result<()> {
+    let n1 = lab.host("n1")?;
+    outside_copy::furnish(&n1)?;
+    n1.sh(outside_copy::MOUNT)?;
+    let copy = json!({"spec": {"outsideCopy": {"storage": "nas", "recipient": new_recipient()?}}});
+    kubectl(lab, &["patch", "pvecluster", CLUSTER, "--type=merge", "-p", &copy.to_string()])
+        .map(drop)
 }
 
 /// Enables an agent's metrics file, JSON logs and traces, and exports the metrics.

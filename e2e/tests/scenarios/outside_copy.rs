@@ -19,7 +19,7 @@ use pvecm_e2e::{Host, Lab, Level, Options, agents, binaries, command};
 use crate::support::wait_for;
 
 const GUIDE: &str = include_str!("../../../operator/docs/guides/rebuild.md");
-const MOUNT: &str = "mount -t tmpfs nas /mnt/pve/nas";
+pub const MOUNT: &str = "mount -t tmpfs nas /mnt/pve/nas";
 const COPIES: &str = "ls /mnt/pve/nas/pvecm-copies/*/*";
 const ENABLE: &str = "pvecmctl copy enable nas";
 const RESTORE: &str = "pvecmctl copy restore copy.tar --sheet sheet.txt";
@@ -30,7 +30,7 @@ const FILES: &str = "cd /etc/pve; sha256sum nodes/*/*/*.conf firewall/* user.cfg
 const NO_GUEST_HAS_RUN: &str = "! ls /run/qemu-server/*.pid && ! ls /run/lxc/*.pid";
 
 /// Creates a guest that starts at boot, a user, a secret, and a storage that is not mounted.
-fn furnish(host: &Host<'_>) -> Result<()> {
+pub fn furnish(host: &Host<'_>) -> Result<()> {
     host.sh(&format!(
         "qm create 100 --name web --onboot 1 --memory 32 --scsi0 local:1
          mkdir -p /mnt/pve/nas /etc/pve/priv/storage; cd /etc/pve

@@ -13,7 +13,7 @@ use pvecm_e2e::lab::{Lab, Options};
 use pvecm_e2e::record::Record;
 use pvecm_e2e::steps::status;
 use pvecm_e2e::wait::wait_until;
-use pvecm_e2e::{Host, Release};
+use pvecm_e2e::{Host, Release, command};
 use serde_json::{Value, json};
 
 /// The cluster of the samples.
@@ -458,4 +458,11 @@ pub const RECORD_FILE: &str = "/var/log/pvecm-recorder.jsonl";
 pub fn delete_node_directory(host: &Host<'_>, node: &str) -> Result<()> {
     let delete = format!("rm -r /etc/pve/nodes/{node}");
     host.sh(&format!("{delete} || {delete} || {delete}")).map(drop)
+}
+
+/// A public key for an outside copy. Its private key is not kept.
+pub fn new_recipient() -> Result<String> {
+    let key = command::run(&mut Command::new("age-keygen"))?;
+    let recipient = key.split_whitespace().find(|word| word.starts_with("age1"));
+    Ok(recipient.context("age-keygen has printed no recipient")?.to_owned())
 }

@@ -1,17 +1,18 @@
 //! A wrong commit is checked, merged and reverted. No step is taken outside Git.
 
 use std::fs;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use pvecm_e2e::steps::status;
-use pvecm_e2e::{Lab, command, wait_until};
+use pvecm_e2e::{Lab, wait_until};
 use serde_json::json;
 
 use super::checkout::Checkout;
 use super::{FOUR, four_hosts};
-use crate::support::{CLUSTER, HOSTS, assert_no_alarm, get, now_ms, undisturbed, wait_for};
+use crate::support::{
+    CLUSTER, HOSTS, assert_no_alarm, get, new_recipient, now_ms, undisturbed, wait_for,
+};
 
 const FILES: [&str; 3] = ["kustomization.yaml", "hosts.yaml", "cluster.yaml"];
 const SOON: Duration = Duration::from_secs(120);
@@ -98,12 +99,6 @@ fn harmful_settings_fail_the_check(git: &Checkout<'_>) -> Result<()> {
     }
     git.sync()?;
     wait_for_reason(git.lab, "AsWanted")
-}
-
-fn new_recipient() -> Result<String> {
-    let key = command::run(&mut Command::new("age-keygen"))?;
-    let recipient = key.split_whitespace().find(|word| word.starts_with("age1"));
-    Ok(recipient.context("age-keygen has printed no recipient")?.to_owned())
 }
 
 /// The example's cluster, with its outside copy.

@@ -26,7 +26,7 @@ use crate::connection::{Connection, online};
 use crate::dialogue::preview::has_foreign_pause;
 use crate::exit::Verdict;
 use crate::input::{Input, Validator};
-use crate::output::{self, Format, Text};
+use crate::output::{self, Format, Text, terms};
 use crate::source::{files, live};
 
 /// The arguments of `import`.
@@ -286,7 +286,8 @@ impl Import {
 
     /// The object, with the findings as comments above it.
     pub fn as_yaml(&self) -> anyhow::Result<String> {
-        let lines = self.report.iter().map(|line| format!("# {}\n", escape::line(line)));
+        let lines = self.report.iter().map(|line| terms::with_readers_commands(line));
+        let lines = lines.map(|line| format!("# {}\n", escape::line(&line)));
         let mut text = lines.collect::<Vec<_>>().concat();
         if let Some(object) = &self.object() {
             text.push_str(&yaml::write(object)?);

@@ -236,7 +236,7 @@ impl Interruption {
             ),
             Risk::NodeRestart if !self.restarts => write!(
                 f,
-                "nothing restarts; if one of {hosts} reloads late, it drops out until the \
+                "corosync only reloads, but if one of {hosts} reloads late, it drops out until the \
                  rollback after {most} s, and the others stall for a few seconds"
             ),
             Risk::NodeRestart => write!(
@@ -408,7 +408,7 @@ mod tests {
         let interruption =
             Interruption::of(&[Stage { course: Course::Write, ..stage(Risk::NodeRestart, &[]) }]);
         assert_eq!((interruption.hosts.len(), interruption.restarts), (3, false));
-        let expected = "nothing restarts; if one of n1, n2, n3 reloads late, it drops out until \
+        let expected = "corosync only reloads, but if one of n1, n2, n3 reloads late, it drops out until \
                         the rollback after 30 s, and the others stall for a few seconds";
         assert_eq!(interruption.to_string(), expected);
     }

@@ -237,7 +237,9 @@ fn has_quorum(snapshot: &ClusterSnapshot) -> bool {
 async fn confirm_off(editor: &Editor, host: &PveHost) -> anyhow::Result<()> {
     let node = node_name(host);
     if has_problem(&editor.snapshot().await?, Code::NodeNotConnected, host) {
-        refuse!("{node} answers on the network, so it may run guests; power it off, and {AGAIN}");
+        refuse!(
+            "{node} answers on the network, so it may run guests; power it off, wait a minute, and {AGAIN}"
+        );
     }
     let question = format!(
         "If {node} is only cut off, guests can run twice. Check that its power is off, and type {node}"

@@ -163,7 +163,9 @@ fn backups() -> Result<String> {
     ensure_scheduled("pvecm-server-backup")?;
     Ok(match backup::list(Path::new(BACKUPS))?.last() {
         Some(newest) => format!("daily, newest {}", newest.display()),
-        None => "daily, and after the first host is enrolled".to_owned(),
+        None => {
+            "none yet; the first is written within five minutes after a host is enrolled".to_owned()
+        }
     })
 }
 
