@@ -88,7 +88,8 @@ fn the_dashboard_alerts_logs_and_traces_cover_a_cluster() -> Result<()> {
     agent_metrics_pass_promtool(&lab)?;
     operator_logs_name_cluster_change_and_stage(&lab)?;
     agents_log_names_the_host_too(&lab)?;
-    each_change_is_one_trace(&lab, &spans)
+    each_change_is_one_trace(&lab, &spans)?;
+    every_metric_of_an_alert_has_had_values(&lab, prometheus)
 }
 
 /// The metrics of the outside copy have values only if there is one.
@@ -139,7 +140,7 @@ fn panels() -> Result<Vec<(String, String)>> {
     queries.map(query).collect()
 }
 
-/// Checks that every metric in an alert has values, and that no alert fires on a healthy cluster.
+/// Checks that no alert fires on a healthy cluster.
 fn every_alert_is_evaluated(prometheus: Prometheus<'_>) -> Result<()> {
     let expected = alerts()?;
     let loaded = prometheus.alerts()?;
@@ -148,9 +149,15 @@ fn every_alert_is_evaluated(prometheus: Prometheus<'_>) -> Result<()> {
         let fine = rule["health"] == "ok" && rule["state"] == "inactive";
         ensure!(fine, "not evaluated, or firing: {rule}");
     }
-    for rule in &expected {
+    Ok(())
+}
+
+/// One of those metrics has values only while a host's `PveCluster` is missing.
+fn every_metric_of_an_alert_has_had_values(lab: &Lab, prometheus: Prometheus<'_>) -> Result<()> {
+    kubectl(lab, &["delete", "pvecluster", CLUSTER])?;
+    for rule in alerts()? {
         for name in names(&rule["expr"].to_string()) {
-            ensure!(!prometheus.ask(name)?.is_empty(), "the metric {name} has no values");
+            wait_for(prometheus, &format!("last_over_time({name}[1h])"))?;
         }
     }
     Ok(())
