@@ -166,7 +166,7 @@ fn applies(reader: &mut Reader<'_>) -> Result<()> {
     // The API server filled in this default. `pause` refuses to override a file that sets it.
     edited["spec"]["rollout"].as_object_mut().context("no spec.rollout")?.remove("paused");
     fs::write(reader.desk().join(format!("{CLUSTER}.yaml")), serde_yaml::to_string(&edited)?)?;
-    reader.sees("plan -f", "1 change, risk none")?;
+    reader.sees("plan prod -f", "1 change, risk none")?;
     reader.answers("pvecmctl apply -f", &["y"])?;
     ensure!(on_disk(reader.lab, "n1")?.contains("knet_link_priority: 8"), "it was not applied");
     Ok(())
