@@ -121,10 +121,6 @@ async fn read_and_decide(
 async fn reconcile_once(key: &ClusterKey, context: &Context) -> Result<Duration, Error> {
     let (seen, mut decision) = read_and_decide(key, context).await?;
     mark(&seen);
-    let status_comes_first = pace::status_comes_first(&seen, &decision);
-    if status_comes_first {
-        status::update(&seen, &decision, context).await.map_err(Error::Status)?;
-    }
     let applied = match decision.effect.take() {
         Some(effect) => apply(effect, &seen, &context.access).await?,
         None => Applied::Nothing,
@@ -132,7 +128,7 @@ async fn reconcile_once(key: &ClusterKey, context: &Context) -> Result<Duration,
     spans::emit(&seen, &applied, context);
     events::of_effect(&seen, &applied, context).await;
     let Pace { writes_status, pause, next_within } = pace::of(&seen, &decision, &applied, context);
-    if writes_status && !status_comes_first {
+    if writes_status {
         status::update(&seen, &decision, context).await.map_err(Error::Status)?;
     }
     // After an effect, the change that this reconcile has read may be outdated.

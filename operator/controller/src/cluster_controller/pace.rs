@@ -6,8 +6,7 @@
 use std::time::Duration;
 
 use pvecm_core::change::StageResult;
-use pvecm_core::rollout::{Effect, Ending, NextStep, StageWait, Status, WaitReason};
-use pvecm_core::situation::observed::Claim;
+use pvecm_core::rollout::{Ending, NextStep, StageWait, Status, WaitReason};
 
 use super::apply::Applied;
 use super::read::Observation;
@@ -25,17 +24,6 @@ pub struct Pace {
     pub pause: Option<Duration>,
     /// The longest delay until the next reconcile.
     pub next_within: Option<Duration>,
-}
-
-/// Whether the status need not wait for the effect. After each change, the hosts get the digest of the new
-/// corosync.conf, which only keeps that file out of their reports.
-pub fn status_comes_first(seen: &Observation, decision: &NextStep) -> bool {
-    let Some(Effect::Claim(names)) = &decision.effect else { return false };
-    let state = &seen.state;
-    names.iter().all(|name| {
-        state.observed.hosts.get(name).is_some_and(|view| view.claim == Claim::Ours)
-            && state.hosts.get(name).is_some_and(|record| !record.is_claim_outdated)
-    })
 }
 
 /// Decides how a reconcile ends after this effect.
