@@ -19,11 +19,9 @@ pub fn assert_page(page: &str, opening: &str, target: Target, program: Command) 
     if !shared.is_empty() {
         let _ = write!(text, "\nEach command also takes these flags:\n{}", table(&shared));
     }
-    let mut commands = Vec::from_iter(
-        leaves(&program, &[])
-            .into_iter()
-            .filter_map(|(words, command)| Some((typed(target, &words)?, command))),
-    );
+    let all = leaves(&program, &[]).into_iter();
+    let mut commands: Vec<_> =
+        all.filter_map(|(words, command)| Some((typed(target, &words)?, command))).collect();
     commands.sort_by(|one, other| one.0.cmp(&other.0));
     for (name, command) in commands {
         text += &section(&name, command);
