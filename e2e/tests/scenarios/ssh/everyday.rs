@@ -92,9 +92,7 @@ fn edits_are_undone_and_none_is_lost() -> Result<()> {
     );
 
     desk.sh("kubectl-pvecm export > old.yaml")?;
-    // Each command may find the other's change in its way, but both edits must be stored.
-    desk.sh("kubectl-pvecm link add 10.51.0.0/24 --yes --timeout 1m & \
-             kubectl-pvecm migration set --network 10.52.0.0/24 --yes --timeout 1m & wait")?;
+    edit_at_once(&lab)?;
     expect(&lab, "export", 0, &["10.51.0.0/24", "10.52.0.0/24"])?;
     expect(
         &lab,
@@ -124,6 +122,20 @@ fn edits_are_undone_and_none_is_lost() -> Result<()> {
         &["priority: 11", "kustomize-controller manages the spec"],
     )?;
     ensure!(expect(&lab, "export", 0, &[])? == before, "an object of Flux was edited");
+    Ok(())
+}
+
+/// A command does not approve the other's change. It stores its edit, or it refuses and works afterwards.
+fn edit_at_once(lab: &Lab) -> Result<()> {
+    let desk = lab.host("w1")?;
+    let commands = ["link add 10.51.0.0/24", "migration set --network 10.52.0.0/24"];
+    let start = |(at, it)| format!("kubectl-pvecm {it} --yes --timeout 1m > {at}.out 2>&1 & ");
+    desk.sh(&(commands.iter().enumerate().map(start).collect::<String>() + "wait"))?;
+    for (at, command) in commands.iter().enumerate() {
+        if desk.sh(&format!("cat {at}.out"))?.contains("not applied: this would also approve") {
+            run(lab, command)?;
+        }
+    }
     Ok(())
 }
 
